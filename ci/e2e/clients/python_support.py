@@ -26,9 +26,10 @@ def require_modules(*names: str) -> None:
 
 
 class Proxy:
-    """Forwards POST requests to `address`, and responds in chunks."""
+    """Forwards requests to `address`, and responds in chunks. Only POST requests are noted."""
 
     def __init__(self, address: str) -> None:
+        self.address = address
         self.requests: list[bytes] = []
         self._faults: list[tuple[bytes, Fault]] = []
         proxy = self
@@ -37,27 +38,42 @@ class Proxy:
             protocol_version = "HTTP/1.1"
             disable_nagle_algorithm = True
 
+            def do_GET(self) -> None:
+                self.relay(None)
+
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["Content-Length"]))
-                path, headers = self.path, dict(self.headers)
                 proxy.requests.append(body)
+                self.relay(body)
+
+            def relay(self, body: bytes | None) -> None:
+                method, path, headers = self.command, self.path, dict(self.headers)
+                returned: list[tuple[str, str]] = []
 
                 def forward() -> tuple[int, bytes]:
-                    connection = http.client.HTTPConnection(address, timeout=90)
-                    connection.request("POST", path, body, headers)
+                    connection = http.client.HTTPConnection(proxy.address, timeout=90)
+                    connection.request(method, path, body, headers)
                     with connection.getresponse() as response:
                         result = response.status, response.read()
+                        returned[:] = response.getheaders()
                     connection.close()
                     return result
-                if proxy._faults and proxy._faults[0][0] in body:
+                if body and proxy._faults and proxy._faults[0][0] in body:
                     self.close_connection = True
                     proxy._faults.pop(0)[1](forward)
                     return
-                status, content = forward()
+                try:
+                    status, content = forward()
+                except ConnectionError:
+                    self.close_connection = True
+                    return
                 self.send_response(status)
+                for name, value in returned:
+                    if name.lower().startswith(("x-lockstep-", "content-type")):
+                        self.send_header(name, value)
                 self.send_header("Transfer-Encoding", "chunked")
                 self.end_headers()
-                for chunk in (content[:5], content[5:], b""):
+                for chunk in (*filter(None, (content[:5], content[5:])), b""):
                     self.wfile.write(b"%x\r\n%b\r\n" % (len(chunk), chunk))
 
             def log_message(self, *_: object) -> None:

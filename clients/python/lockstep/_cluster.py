@@ -1,4 +1,4 @@
-"""The configured nodes, which of them to use, and how long to keep trying."""
+"""The configured nodes, which cluster and node to use, and how long to keep trying."""
 from __future__ import annotations
 
 import base64
@@ -9,12 +9,13 @@ import random
 import re
 import ssl
 import time
+from collections import Counter
 from collections.abc import Sequence
 from typing import Union
 from urllib.parse import unquote, urlsplit
 
 from ._errors import InterfaceError
-from ._http import NetworkError, Node
+from ._http import NetworkError, Node, Response
 
 Hosts = Union[str, Sequence[str]]
 File = Union[str, "os.PathLike[str]", None]
@@ -28,6 +29,9 @@ NODE_TIMEOUT = 3.0
 _LOOKUP_INTERVAL_MIN = 16
 _LOOKUP_INTERVAL_MAX = 2048
 _LOOKUPS_WITHOUT_SILENT_NODE = 8
+# An address may lead to several nodes, of which only one is in another cluster. Each of these
+# lookups uses new sockets.
+_LOOKUPS_BEFORE_ADOPTION = 10
 _SECONDS_BEFORE_WARNING = 2.0
 _HOST = re.compile(r"[0-9A-Za-z_.:%-]+")
 _HOLDS_NO_PASSWORD = re.compile(r"(?:[^@?=:]|://|:[0-9]{1,5}(?![^,/]))*")
@@ -85,27 +89,38 @@ class ClusterBackoff(Backoff):
         return super().wait()
 
 
+class WrongCluster(Exception):
+    """Nothing ran, because a node is in another cluster, or it is unclear which one is meant."""
+
+
 class Cluster:
     """Is shared by all connections of a process that have the same options.
 
-    It has no lock: threads that race can only cause a needless lookup.
+    It keeps the first ID that it learns, until every address reports the same other one. It has no
+    lock: threads that race can only cause a needless lookup.
     """
 
     def __init__(self, nodes: list[Node]) -> None:
         self.nodes = nodes
+        self.id = ""  # It stays empty with servers of release 0.3.0.
         self.sqlite_version = ""
         self._preferred = nodes[0]
         self._requests_left = 0
         self._interval = _LOOKUP_INTERVAL_MIN
         self._skips: dict[Node, int] = {}
+        self._needs_vote = len(nodes) > 1
+        self._strangers: dict[Node, str] = {}  # The nodes that last reported another ID.
 
     @property
     def has_responded(self) -> bool:
         return any(node.has_responded for node in self.nodes)
 
     def choose(self) -> Node:
-        """Returns the leader if it is a configured node that responds, or else another node."""
-        if self._requests_left <= 0 and len(self.nodes) > 1:
+        """Returns the leader if it is a configured node that responds, or else another node.
+
+        Raises WrongCluster while the first lookup finds two clusters at equally many addresses.
+        """
+        if self._requests_left <= 0 and (len(self.nodes) > 1 or self._strangers):
             self._look_up()
         self._requests_left -= 1
         return self._preferred
@@ -117,27 +132,104 @@ class Cluster:
             self._preferred = self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
             self._requests_left, self._interval = 0, _LOOKUP_INTERVAL_MIN
 
+    def check(self, node: Node, response: Response) -> None:
+        """Raises WrongCluster if the response comes from another cluster."""
+        found = response.cluster_id
+        self.id = self.id or found
+        if found and found != self.id:
+            self._strangers[node] = found
+            node.close_idle()
+            raise WrongCluster(f"{node.url} is in another cluster")
+        self._strangers.pop(node, None)
+
+    def describe_strangers(self) -> str:
+        """Returns what the message of a failure should end with."""
+        if not (strangers := dict(self._strangers)):
+            return ""
+        return (f". This process uses cluster {self.id} at "
+                f"{', '.join(node.url for node in self.nodes)}, but {_describe(strangers)}. Join "
+                "such a node to the cluster with an empty data directory, or remove its address. "
+                "A new cluster is accepted once every address reports it")
+
     def _look_up(self) -> None:
-        first = self.nodes.index(self._preferred)
-        statuses: dict[Node, int] = {}
-        for node in self.nodes[first:] + self.nodes[:first]:
-            if skips := self._skips.get(node):
-                self._skips[node] = skips - 1
-                continue
-            try:
-                statuses[node] = node.ask_role()
-            except NetworkError as error:
-                if error.is_silence:
-                    self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE
-            if statuses.get(node) == 200:
-                self._interval = _LOOKUP_INTERVAL_MAX
+        statuses, others = self._find_leader(self._vote() if self._needs_vote else {})
+        known = self.id
+        for _ in range(_LOOKUPS_BEFORE_ADOPTION - 1):
+            if len(others) < len(self.nodes) or len(set(others)) > 1:
                 break
+            earlier, (statuses, others) = others, self._find_leader({})
+            if others != earlier:
+                break
+        else:
+            self._adopt(known, others[0])
+            statuses, _ = self._find_leader({})
         if statuses:
             self._preferred = min(statuses, key=statuses.__getitem__)
         if 200 not in statuses.values() and 301 not in statuses.values():
             self._skips.clear()
-        self._requests_left = self._interval
+        self._requests_left = 0 if self._needs_vote else self._interval
         self._interval = min(2 * self._interval, _LOOKUP_INTERVAL_MAX)
+
+    def _ask(self, node: Node) -> Response | None:
+        if skips := self._skips.get(node):
+            self._skips[node] = skips - 1
+            return None
+        try:
+            return node.ask_role(self.id)
+        except NetworkError as error:
+            if error.is_silence:
+                self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE
+            return None
+
+    def _vote(self) -> dict[Node, Response | None]:
+        """Takes the ID that most addresses report, and returns the responses."""
+        responses: dict[Node, Response | None] = {}
+        ids: dict[Node, str] = {}  # Release 0.3.0 reports no ID.
+        for node in self.nodes:
+            response = responses[node] = self._ask(node)
+            if response and (response.cluster_id or response.status in (200, 301)):
+                ids[node] = response.cluster_id
+                if 2 * list(ids.values()).count(ids[node]) > len(self.nodes):
+                    break
+        ranks = Counter(filter(None, ids.values())).most_common(2)
+        if len(ranks) == 2 and ranks[0][1] == ranks[1][1] and not self.id:
+            self._skips.clear()
+            raise WrongCluster("the addresses lead to different clusters, and none has the most: "
+                               f"{_describe(ids)}. List only the nodes of one cluster")
+        self.id = self.id or (ranks[0][0] if ranks else "")
+        self._needs_vote = not ids and not self.id and not any(
+            response and response.status == 401 for response in responses.values())
+        return responses
+
+    def _find_leader(self, known: dict[Node, Response | None]) -> tuple[dict[Node, int], list[str]]:
+        """Returns the statuses of this cluster's nodes, and the ID of each other node."""
+        first = self.nodes.index(self._preferred)
+        statuses: dict[Node, int] = {}
+        others: list[str] = []
+        for node in self.nodes[first:] + self.nodes[:first]:
+            if not (response := known[node] if node in known else self._ask(node)):
+                continue
+            try:
+                self.check(node, response)
+            except WrongCluster:
+                others.append(response.cluster_id)
+                continue
+            statuses[node] = response.status
+            if response.status == 200:
+                self._interval = _LOOKUP_INTERVAL_MAX
+                break
+        return statuses, others
+
+    def _adopt(self, old: str, new: str) -> None:
+        if self.id == old:  # Otherwise another thread has been faster.
+            self.id, self.sqlite_version = new, ""
+            self._strangers.clear()
+            _log.warning("Every address now reports Lockstep cluster %s instead of %s, as after a "
+                         "recovery. This process uses the new cluster from now on", new, old)
+
+
+def _describe(ids: dict[Node, str]) -> str:
+    return ", ".join(f"{node.url} is in cluster {found}" for node, found in ids.items() if found)
 
 
 def find_cluster(hosts: Hosts, user: str | None, password: str | None, tls: bool | ssl.SSLContext,

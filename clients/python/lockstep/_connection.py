@@ -10,7 +10,8 @@ from typing import Any, Literal, NoReturn, TypeVar, overload
 
 from . import _errors
 from ._batch import Batch
-from ._cluster import NODE_TIMEOUT, TIMEOUT, Backoff, File, Hosts, check_seconds, find_cluster
+from ._cluster import (NODE_TIMEOUT, TIMEOUT, Backoff, File, Hosts, WrongCluster, check_seconds,
+                       find_cluster)
 from ._cursor import Cursor, CursorT, RowFactory
 from ._hrana import Result
 from ._http import NetworkError
@@ -216,24 +217,31 @@ class Connection:
 
     @property
     def cluster_id(self) -> str | None:
-        """The cluster's ID, or None if the user lacks `status` and change capture is off."""
+        """The cluster's ID, or None if a server of release 0.3.0 does not show it to this user."""
         cluster, backoff = self._stream.cluster, self._stream.new_backoff()
         while True:
-            node, is_silence = cluster.choose(), False
+            node, is_silence = None, False
             try:
+                node = cluster.choose()
+                cluster.check(node, node.ask_role(cluster.id))
+                if cluster.id:
+                    return cluster.id
                 response = node.get(b"/status?key=store.cluster_id")
                 if response.status == 200 and (found := json.loads(response.body)):
                     return str(found)
                 if response.status == 401:
                     response = node.get(b"/db/changes?follow=false")
                     if response.status < 500:
-                        return response.header("x-lockstep-cluster-id") or None
+                        return response.cluster_id or None
                 problem = f"{node.url} responded with status {response.status} and no ID"
             except NetworkError as error:
                 problem, is_silence = str(error), error.is_silence
+            except WrongCluster as error:
+                problem = f"{error}{cluster.describe_strangers()}"
             except ValueError:
-                problem = f"the response of {node.url} is not JSON"
-            cluster.report_failure(node, is_silence)
+                problem = f"the response of {node and node.url} is not JSON"
+            if node:
+                cluster.report_failure(node, is_silence)
             if not backoff.wait():
                 raise _errors.OperationalError(f"cannot read the cluster's ID: {problem}")
 

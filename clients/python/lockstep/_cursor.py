@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING, Any, Optional, TypeVar
 from ._batch import Batch
 from ._errors import Error, ProgrammingError
 from ._hrana import Result
-from ._paging import TOO_LARGE, fetch_in_parts
+from ._paging import fetch_in_parts, is_too_large
 from ._pragmas import complete_result
+from ._spool import Cells
 from ._sql import Kind, Sql, Statement, parse, split_script
-from ._values import PARSE_COLNAMES, as_bytes, bind, decode_row, find_converter
+from ._values import PARSE_COLNAMES, Converter, bind, convert_cell, decode_row, find_converter
 
 if TYPE_CHECKING:
     from ._connection import Connection
@@ -33,7 +34,9 @@ class Cursor:
         self.rowcount = -1
         self.lastrowid: int | None = None
         self.row_factory: RowFactory = None
-        self._rows: Iterator[tuple[Any, ...]] = iter(())
+        self._rows: Iterator[Cells] = iter(())
+        self._columns: list[dict[str, Any]] = []
+        self._converters: list[tuple[int, Converter]] = []  # With the positions of their columns.
         self._is_closed = False
 
     def _check(self) -> None:
@@ -58,10 +61,9 @@ class Cursor:
             except Error as error:
                 if has_begun:
                     connection._undo_begin_if_invalid(parsed, error)
-                if error.code != TOO_LARGE or not (
-                        whole := fetch_in_parts(stream, parsed, parameters)):
+                if not is_too_large(error):
                     raise
-                results = [whole]
+                results = [fetch_in_parts(stream, parsed, parameters, error)]
             if parsed.pragma and results:
                 results = [complete_result(stream, parsed, results[0])]
             self.lastrowid = stream.counters.last_rowid
@@ -73,27 +75,45 @@ class Cursor:
         return self
 
     def _set_rows(self, result: Result) -> None:
-        connection = self.connection
-        detect_types = connection._detect_types
-        names = [column["name"] for column in result["cols"]]
+        detect_types, columns = self.connection._detect_types, result["cols"]
+        names = [column["name"] for column in columns]
         if detect_types & PARSE_COLNAMES:
             names = [name.partition("[")[0].removesuffix(" ") if "[" in name else name
                      for name in names]
         self.description = tuple([(name, None, None, None, None, None, None) for name in names])
-        converters = [find_converter(column["name"], column["decltype"], detect_types)
-                      if detect_types else None for column in result["cols"]]
-        has_converters = any(converters)
+        self._columns = columns
+        self._converters = [
+            (position, converter) for position, column in enumerate(columns)
+            if (converter := find_converter(column["name"], column["decltype"], detect_types))
+        ] if detect_types else []
+        self._rows = iter(result["rows"])
 
-        def convert(cells: list[dict[str, Any]]) -> tuple[Any, ...]:
-            row, text_factory = decode_row(cells), connection.text_factory
-            if text_factory is str and not has_converters:
-                return row
-            return tuple([
-                (None if value in (None, "") or value == b"" else converter(as_bytes(value)))
-                if converter else text_factory(value.encode())
-                if text_factory is not str and isinstance(value, str) else value
-                for converter, value in zip(converters, row)])
-        self._rows = map(convert, result["rows"])
+    def _convert(self, cells: Cells) -> Any:
+        """As with sqlite3, a row that cannot be converted stays the next one."""
+        try:
+            row = self._decode(cells)
+        except BaseException:
+            self._rows = itertools.chain([cells], self._rows)
+            raise
+        return self.row_factory(self, row) if self.row_factory else row
+
+    def _decode(self, cells: Cells) -> tuple[Any, ...]:
+        text_factory = self.connection.text_factory
+        if text_factory is str:
+            try:
+                row = decode_row(cells)
+            except UnicodeDecodeError:
+                pass
+            else:
+                if not self._converters:
+                    return row
+                values = list(row)
+                for position, converter in self._converters:
+                    values[position] = convert_cell(cells[position], "", converter, str)
+                return tuple(values)
+        converters = dict(self._converters)
+        return tuple([convert_cell(cell, column["name"], converters.get(position), text_factory)
+                      for position, (cell, column) in enumerate(zip(cells, self._columns))])
 
     def executemany(self: CursorT, sql: str, rows: Iterable[Any], /) -> CursorT:
         self._reset()
@@ -165,12 +185,11 @@ class Cursor:
 
     def __next__(self) -> Any:
         self._check()
-        row = next(self._rows)
-        return self.row_factory(self, row) if self.row_factory else row
+        return self._convert(next(self._rows))
 
-    def _fetch(self, rows: Iterable[tuple[Any, ...]]) -> list[Any]:
+    def _fetch(self, rows: Iterable[Cells]) -> list[Any]:
         self._check()
-        return [self.row_factory(self, row) for row in rows] if self.row_factory else list(rows)
+        return [self._convert(cells) for cells in rows]
 
     def fetchone(self) -> Any:
         return next(self, None)
@@ -192,7 +211,7 @@ class Cursor:
         """Does nothing, as DB-API 2.0 allows."""
 
 
-def _refuse_own_rows() -> tuple[Any, ...]:
+def _refuse_own_rows() -> Cells:
     raise ProgrammingError("Recursive use of cursors not allowed. executemany() has discarded this "
                            "cursor's rows; read them with another cursor")
 

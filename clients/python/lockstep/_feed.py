@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
-from ._cluster import ClusterBackoff, check_seconds
+from ._cluster import Cluster, ClusterBackoff, WrongCluster, check_seconds
 from ._connection import Connection
 from ._errors import OperationalError, PositionLostError, ProgrammingError
-from ._http import Channel, NetworkError, Node, Response, is_network_error
+from ._http import Channel, NetworkError, Node, Response, is_network_error, split_lines
 
 # A node sends a line at least every 10 s.
 _SILENCE_MAX = 15.0
@@ -58,9 +58,11 @@ def _follow(connection: Connection, position: Position | None, tables: Sequence[
     cluster = connection._stream.cluster
     backoff = ClusterBackoff(cluster, timeout)
     while True:
-        node = cluster.choose()
+        node = None
         try:
-            for count, commit in enumerate(_read(node, _path(position, tables, follow))):
+            node = cluster.choose()
+            cluster.check(node, node.ask_role(cluster.id))
+            for count, commit in enumerate(_read(cluster, node, _path(position, tables, follow))):
                 is_idle = not commit.events and commit.position == position
                 position = commit.position
                 if count:
@@ -68,16 +70,19 @@ def _follow(connection: Connection, position: Position | None, tables: Sequence[
                 if commit.events or heartbeats:
                     yield commit
                 # A node that is cut off from the leader goes on reporting its old position.
-                if follow and count and is_idle and node.ask_role() not in (200, 301):
+                if follow and count and is_idle and (
+                        node.ask_role(cluster.id).status not in (200, 301)):
                     raise _Unavailable(f"{node.url} knows no leader")
             if not follow:
                 return
             raise _Unavailable(f"{node.url} ended the feed")
-        except (NetworkError, _Unavailable) as error:
-            cluster.report_failure(node, isinstance(error, NetworkError) and error.is_silence)
+        except (NetworkError, WrongCluster, _Unavailable) as error:
+            if node:
+                cluster.report_failure(node, isinstance(error, NetworkError) and error.is_silence)
             if not backoff.wait():
                 raise OperationalError(f"no node could serve the change feed within {timeout:g} s. "
-                                       f"The last attempt failed with: {error}") from None
+                                       f"The last attempt failed with: {error}"
+                                       f"{cluster.describe_strangers()}") from None
 
 
 def _path(position: Position | None, tables: Sequence[str], follow: bool) -> bytes:
@@ -93,7 +98,7 @@ def _path(position: Position | None, tables: Sequence[str], follow: bool) -> byt
     return f"/db/changes?{urlencode(query)}".encode()
 
 
-def _read(node: Node, path: bytes) -> Iterator[Commit]:
+def _read(cluster: Cluster, node: Node, path: bytes) -> Iterator[Commit]:
     """Yields the whole commits of one response."""
     channel = None
     try:
@@ -101,11 +106,13 @@ def _read(node: Node, path: bytes) -> Iterator[Commit]:
         channel.socket.settimeout(max(_SILENCE_MAX, node.timeout))
         channel.send(node.format_get(path))
         status, head = channel.read_head()
+        response = Response(status, head, b"")
+        cluster.check(node, response)  # This socket may lead to another node than the last.
         if status != 200:
             raise _refusal(node, status, b"".join(channel.read_body(head)).decode(errors="replace"))
-        cluster_id = Response(status, head, b"").header("x-lockstep-cluster-id")
+        cluster_id = response.cluster_id
         events: list[dict[str, Any]] = []
-        for text in _lines(channel.read_body(head)):
+        for text in split_lines(channel.read_body(head)):
             line = json.loads(text)
             if "error" in line:
                 raise _refusal(node, line["status"], line["error"])
@@ -123,16 +130,6 @@ def _read(node: Node, path: bytes) -> Iterator[Commit]:
     finally:
         if channel:
             channel.socket.close()
-
-
-def _lines(chunks: Iterator[bytes]) -> Iterator[bytes]:
-    parts: list[bytes] = []
-    for chunk in chunks:
-        *ends, rest = chunk.split(b"\n")
-        for end in ends:
-            yield b"".join([*parts, end])
-            parts = []
-        parts.append(rest)
 
 
 def _with_bytes(event: dict[str, Any]) -> dict[str, Any]:

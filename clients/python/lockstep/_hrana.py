@@ -3,18 +3,22 @@ from __future__ import annotations
 
 import json
 import os
+from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
-from ._cluster import Cluster, ClusterBackoff
+from ._cluster import Cluster, ClusterBackoff, WrongCluster
 from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
+from ._spool import SpoolError, decode_json
 
-Result = dict[str, Any]
+Result = dict[str, Any]  # Its "rows" are a list, or a Spool.
 
-# The server writes the REAL -0.0 as -0 and 1.0 as 1. An INTEGER is a string.
-_decode = json.JSONDecoder(parse_int=float).decode
 # After these codes, the same request may succeed later or on another node.
 UNSETTLED_CODES = ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY")
+# This code is the client's own. The request was not sent, because its cluster has been replaced.
+REPLACED = "CLUSTER_REPLACED"
+_scan_json = json.JSONDecoder().raw_decode
+_CODES_OF_LOSS = ("STREAM_EXPIRED", "BATON_REUSED")
 _EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
 
 
@@ -27,13 +31,15 @@ def format_request(baton: str | None, statements: list[bytes], closes: bool = Fa
             b'{"condition":{"type":"ok","step":%d},"stmt":%b}' % (index - 1, statement) if index
             else b'{"stmt":%b}' % statement for index, statement in enumerate(statements)])
     return b'{"baton":%b,"requests":[%b,{"type":"get_autocommit"}%b]}' % (
-        json.dumps(baton).encode(), request, b',{"type":"close"}' if closes else b"")
+        b"null" if baton is None else encode_basestring(baton).encode(), request,
+        b',{"type":"close"}' if closes else b"")
 
 
 class Reply:
     """The results of the statements that succeeded, and the error that stopped the rest."""
 
-    __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction")
+    __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction",
+                 "used_writer", "is_stream_lost")
 
     def __init__(self, code: str = "", message: str = "") -> None:
         self.baton: str | None = None
@@ -41,24 +47,28 @@ class Reply:
         self.code, self.message = code, message
         self.has_run = False  # If false, the request failed as a whole.
         self.in_transaction = False
+        self.used_writer: bool | None = None  # Release 0.3.0 does not tell.
+        # The stream's node is gone, or a response was lost. The server did not decide to abort.
+        self.is_stream_lost = code in _CODES_OF_LOSS
 
-    @property
-    def is_stream_lost(self) -> bool:
-        """The stream's node is gone, or a response was lost. The server did not decide to abort."""
-        # Only the message tells this TRANSACTION_ABORTED from a cancellation or a full disk.
-        return self.code in ("STREAM_EXPIRED", "BATON_REUSED") or (
-            self.code in TRANSIENT_CODES and self.message.startswith("the stream was lost"))
+
+def _last_rows(body: bytes) -> bytes:
+    """Returns the rows of a response's last result as the server wrote them, for Spool.digest."""
+    # A quote inside a JSON string is escaped, so this finds only the name of a member.
+    text = body[body.rindex(b'"rows":') + len(b'"rows":'):].decode().lstrip()
+    return text[:_scan_json(text)[1]].encode()
 
 
 def _parse(node: Node, response: Response) -> Reply:
     reply = Reply()
     try:
-        body = _decode(response.body.decode())
-        if response.status != 200:
+        body = decode_json(response.body.decode())
+        if response.status != 200 or (response.parts and "results" not in body):
             return Reply(str(body["code"]), str(body["message"]))
         first, state = body["results"][:2]
         reply.baton, reply.has_run = body["baton"], True
         reply.in_transaction = not state["response"]["is_autocommit"]
+        reply.used_writer = state["response"].get("used_writer")
         error = first.get("error")
         if error is None and first["response"]["type"] == "execute":
             reply.results.append(first["response"]["result"])
@@ -68,6 +78,11 @@ def _parse(node: Node, response: Response) -> Reply:
             error = next((each for each in batch["step_errors"] if each is not None), None)
         if error is not None:
             reply.code, reply.message = error["code"], error["message"]
+            reply.is_stream_lost = reply.code in _CODES_OF_LOSS or (
+                response.header("x-lockstep-stream") == "lost")
+        elif response.parts:
+            response.parts.add(_last_rows(response.body))
+            reply.results[-1]["rows"] = response.parts
         return reply
     except (ValueError, LookupError, TypeError, AttributeError):
         # A proxy's error page does not tell whether the node got the request.
@@ -78,30 +93,54 @@ def _parse(node: Node, response: Response) -> Reply:
 
 
 class Call:
-    """The attempts to run one list of statements, which share one time limit."""
+    """The attempts to run one list of statements, which share one time limit and one cluster."""
 
-    def __init__(self, cluster: Cluster, backoff: ClusterBackoff, node: Node | None) -> None:
+    def __init__(self, cluster: Cluster, backoff: ClusterBackoff, node: Node | None,
+                 cluster_id: str) -> None:
         self.node = node  # Gets the next attempt. None lets the cluster choose.
+        self.cluster_id = cluster_id  # If it is empty, the first attempt sets it.
         self.backoff = backoff
+        self.is_in_doubt = False  # The time is up for reads of which an attempt may have run.
         self._cluster = cluster
         self._tls_refusals: set[Node] = set()
 
     def attempt(self, request: bytes, key: bytes = b"", may_be_slow: bool = True) -> Reply:
-        node = self.node = self.node or self._cluster.choose()
+        cluster = self._cluster
+        try:
+            node = self.node = self.node or cluster.choose()
+        except WrongCluster as error:
+            return Reply("UNAVAILABLE", str(error))
+        current = cluster.id
+        self.cluster_id = self.cluster_id or current
+        if self.cluster_id != current:
+            return Reply(REPLACED, f"cluster {self.cluster_id} was replaced by cluster {current}, "
+                                   "as after a recovery")
         is_silence = False
         try:
-            reply = _parse(node, node.post(b"/v3/pipeline", request, key, may_be_slow=may_be_slow))
+            response = node.post(b"/v3/pipeline", request, current, key, may_be_slow=may_be_slow)
+            reply = _parse(node, response)
+            if reply.code == "WRONG_CLUSTER":
+                reply.code = "UNAVAILABLE"
+                cluster.check(node, response)
+            elif not current:
+                self.cluster_id = response.cluster_id
+                cluster.id = cluster.id or self.cluster_id
+        except WrongCluster as error:
+            reply = Reply("UNAVAILABLE", str(error))
+        except SpoolError as error:  # The socket is closed, and with it the stream.
+            return Reply("SQLITE_FULL", str(error))
         except NetworkError as error:
             is_silence = error.is_silence
             reply = Reply("OUTCOME_UNKNOWN" if error.was_sent else "UNAVAILABLE", str(error))
             if error.is_tls_refusal and (not error.was_sent or "ALERT" in str(error)):
                 self._tls_refusals.add(node)
-                is_final = len(self._tls_refusals) == len(self._cluster.nodes)
+                is_final = len(self._tls_refusals) == len(cluster.nodes)
                 reply = Reply("TLS_REFUSED" if is_final else reply.code,
                               f"{error}; check tls, ca_file, cert_file and key_file")
         if reply.code in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "TRANSACTION_ABORTED", "SQLITE_BUSY"):
-            self._cluster.report_failure(node, is_silence)
+            cluster.report_failure(node, is_silence)
             if not reply.has_run:
+                reply.message += cluster.describe_strangers()
                 self.node = None
         return reply
 
@@ -117,6 +156,27 @@ class Call:
             if not self.backoff.wait():
                 return reply
 
+    def read(self, request: bytes) -> Reply:
+        """Sends reads outside a transaction. They have a key, because a function in one may write.
+
+        Unlike commit(), it never uses the key up, which needs the writer and its permission.
+        """
+        key = os.urandom(16).hex().encode()
+        is_in_doubt = False
+        while True:
+            reply = self.attempt(request, key)
+            code = reply.code
+            is_in_doubt = is_in_doubt or code == "OUTCOME_UNKNOWN"
+            if code != REPLACED and (code not in TRANSIENT_CODES or code == "STREAM_EXPIRED" or (
+                    reply.has_run and reply.baton is None)):
+                return reply
+            if not is_in_doubt and (reply.has_run or code not in UNSETTLED_CODES):
+                return reply
+            if code == REPLACED or not self.backoff.wait():
+                self.is_in_doubt = is_in_doubt
+                return Reply("OUTCOME_UNKNOWN", reply.message) if is_in_doubt else reply
+            self.node = None
+
     def commit(self, request: bytes, in_transaction: bool) -> Reply:
         """Sends a request that can commit. An error in the reply is final for all attempts."""
         key = os.urandom(16).hex().encode()
@@ -126,6 +186,8 @@ class Call:
             code = reply.code
             if code == "OUTCOME_UNKNOWN":
                 is_in_doubt = True
+            elif code == REPLACED and is_in_doubt:
+                raise self._unknown(reply)  # The new cluster may have lost the commit and its key.
             elif not code or code == "STREAM_EXPIRED" or (reply.has_run and reply.baton is None):
                 return reply
             elif code == "ALREADY_COMMITTED":

@@ -1,7 +1,7 @@
 """A small HTTP/1.1 client for one node, with a pool of keep-alive sockets.
 
 http.client spends more CPU time on the headers of a response than the server spends on a small
-query. This client sends a request in one piece and reads only the headers that frame the body.
+query. This client sends a request in one piece and reads a header only when it needs its value.
 """
 from __future__ import annotations
 
@@ -14,9 +14,15 @@ import threading
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from ._spool import Spool
+
 _IDLE_SOCKETS_MAX = 32
 _HEAD_BYTES_MAX = 1 << 20
 _RECEIVE_BYTES = 1 << 16
+_PIECE_BYTES_MAX = 1 << 20
+# One denial may come from a node that has just started, or that has missed some messages.
+_DENIALS_BEFORE_LEAVING = 2
+_OPTIONS = b"X-Lockstep-Options: identity, writer, bytes, loss, parts\r\n"
 _STATUS = re.compile(rb"http/1\.[01] ([2-5][0-9][0-9])[ \r]")
 _LENGTH = re.compile(rb"\r\ncontent-length:[ \t]*([0-9]{1,18})[ \t]*\r\n")
 _CHUNK_SIZE = re.compile(rb"[0-9a-fA-F]{1,15}(?=;|\Z)")
@@ -49,11 +55,33 @@ class NetworkError(Exception):
 class Response(NamedTuple):
     status: int
     head: bytes  # In lower case, with the last line's CRLF.
-    body: bytes
+    body: bytes  # Of a response in parts, the last line.
+    parts: Spool | None = None  # The lines before it.
 
     def header(self, name: str) -> str:
-        rest = self.head.partition(f"\r\n{name}:".encode())[2]
-        return rest.partition(b"\r\n")[0].strip().decode("latin-1")
+        return _header(self.head, name)
+
+    @property
+    def cluster_id(self) -> str:
+        return _header(self.head, "x-lockstep-cluster-id")
+
+
+def _header(head: bytes, name: str) -> str:
+    rest = head.partition(f"\r\n{name}:".encode())[2]
+    return rest.partition(b"\r\n")[0].strip().decode("latin-1")
+
+
+def split_lines(chunks: Iterator[bytes]) -> Iterator[bytes]:
+    """Yields each line with its newline. The last may lack one."""
+    pieces: list[bytes] = []
+    for chunk in chunks:
+        *ends, rest = chunk.split(b"\n")
+        for end in ends:
+            yield b"".join([*pieces, end, b"\n"])
+            pieces = []
+        pieces.append(rest)
+    if last := b"".join(pieces):
+        yield last
 
 
 class Channel:
@@ -62,6 +90,8 @@ class Channel:
     def __init__(self, node: Node) -> None:
         self._node = node
         self._buffer = b""
+        self._last_head = b""
+        self._denials = 0  # Health checks in a row that have not found this socket's node.
         self.is_reusable = True
         self.thread = _owning_thread()
         self.may_be_slow = False  # Silence is accepted for as long as the node proves alive.
@@ -77,6 +107,11 @@ class Channel:
             self.socket.close()
             raise
 
+    @property
+    def token(self) -> str:
+        """Identifies the node at the other end, which may be one of several behind the address."""
+        return _header(self._last_head, "x-lockstep-node")
+
     def is_closed_by_peer(self) -> bool:
         """An idle socket has nothing to read unless the peer has closed it."""
         if not hasattr(select, "poll"):
@@ -88,8 +123,21 @@ class Channel:
     def _on_silence(self, error: OSError) -> None:
         if error.errno is not None or not is_network_error(error):
             raise error
-        if not self.may_be_slow or not self._node.is_alive():
+        if not self.may_be_slow or not self._is_node_alive():
+            self._node.close_idle(self.token)
             raise socket.timeout(f"no response within {self.socket.gettimeout():g} s")
+
+    def _is_node_alive(self) -> bool:
+        """Tells a node that runs a long statement from one that is frozen or out of reach."""
+        token = self.token.encode("latin-1")
+        try:
+            response = self._node.get(b"/health", token and b"X-Lockstep-Node: %b\r\n" % token)
+        except NetworkError as error:
+            # A stopping node refuses connections while it finishes its requests.
+            return error.is_refusal
+        is_denied = response.header("x-lockstep-node-reachable") == "false"
+        self._denials = self._denials + 1 if is_denied else 0
+        return self._denials < _DENIALS_BEFORE_LEAVING
 
     def send(self, request: bytes) -> None:
         rest = memoryview(request)
@@ -112,6 +160,7 @@ class Channel:
                 continue
             if not data and not may_end:
                 raise ConnectionError("the connection was closed before the response was complete")
+            self._denials = 0
             return data
 
     def _read_until(self, end: bytes) -> bytes:
@@ -131,12 +180,33 @@ class Channel:
         self._buffer = data[size:]
         return data[:size]
 
+    def _read_pieces(self, size: int) -> Iterator[bytes]:
+        for start in range(0, size, _PIECE_BYTES_MAX):
+            yield self._read(min(size - start, _PIECE_BYTES_MAX))
+
+    def exchange(self, request: bytes) -> Response:
+        self.send(request)
+        status, head = self.read_head()
+        if b"application/x-ndjson" not in head:
+            length = _LENGTH.search(head)
+            if length and int(length[1]) == len(self._buffer) and b"chunked" not in head:
+                body, self._buffer = self._buffer, b""  # This is the usual case.
+                return Response(status, head, body)
+            return Response(status, head, b"".join(self.read_body(head)))
+        parts, last = Spool(), b""
+        for line in split_lines(self.read_body(head)):
+            if line.startswith(b"[") and not last:
+                parts.add(line)
+            else:
+                last += line
+        return Response(status, head, last, parts)
+
     def read_head(self) -> tuple[int, bytes]:
         head = self._read_until(b"\r\n\r\n").lower() + b"\r\n"
         status = _STATUS.match(head)
         if not status:
             raise ConnectionError("the response is not HTTP/1.1")
-        self._node.has_responded = True
+        self._node.has_responded, self._last_head = True, head
         if b"\r\nconnection: close" in head or head.startswith(b"http/1.0"):
             self.is_reusable = False
         return int(status[1]), head
@@ -144,11 +214,12 @@ class Channel:
     def read_body(self, head: bytes) -> Iterator[bytes]:
         if b"\r\ntransfer-encoding:" in head:
             while size := self._read_chunk_size():
-                yield self._read(size + 2)[:-2]
+                yield from self._read_pieces(size)
+                self._read(2)
             while self._read_until(b"\r\n"):
                 pass
         elif length := _LENGTH.search(head):
-            yield self._read(int(length[1]))
+            yield from self._read_pieces(int(length[1]))
         else:
             self.is_reusable = False
             yield self._read(len(self._buffer))
@@ -174,58 +245,76 @@ class Node:
         self.url = f"{'https' if tls else 'http'}://{authority}"
         self.has_responded = False
         self.last_failure = ""
-        self._headers = b"Host: %b\r\n%b" % (authority.encode(), authorization)
+        self._headers = b"Host: %b\r\n%b%b" % (authority.encode(), authorization, _OPTIONS)
         self._idle: list[Channel] = []
         self._pid = os.getpid()
 
     def __del__(self) -> None:
-        self._close_idle()
+        self.close_idle()
 
-    def _close_idle(self) -> None:
-        idle, self._idle = self._idle, []
-        for channel in idle:
-            channel.socket.close()
+    def close_idle(self, token: str = "") -> None:
+        """Closes the idle sockets to the node with this token, or without one all."""
+        for channel in self._idle[:]:
+            if (not token or channel.token == token) and self._claim(channel):
+                channel.socket.close()
 
-    def _take(self) -> Channel:
+    def _claim(self, channel: Channel) -> bool:
+        try:
+            self._idle.remove(channel)
+        except ValueError:
+            return False  # Another thread has taken it.
+        return True
+
+    def _take(self, may_be_slow: bool) -> Channel:
         if self._pid != os.getpid():
             # Closing the child's descriptors sends nothing, so the parent's sockets stay usable.
-            self._close_idle()
+            self.close_idle()
             self._pid = os.getpid()
         thread = _owning_thread()
         for channel in self._idle[::-1]:
-            if channel.thread != thread:
-                continue
-            try:
-                self._idle.remove(channel)
-            except ValueError:
-                continue  # Another thread has taken it.
-            if not channel.is_closed_by_peer():
-                return channel
+            if channel.thread == thread and self._claim(channel):
+                if not channel.is_closed_by_peer():
+                    return channel
+                channel.socket.close()
+        channel = Channel(self)
+        if not may_be_slow:
+            return channel
+        try:
+            channel.exchange(self.format_get(b"/health"))  # The response has the node's token.
+        except BaseException:
             channel.socket.close()
+            raise
+        if channel.is_reusable:
+            return channel
+        channel.socket.close()
         return Channel(self)
 
-    def format_get(self, path: bytes) -> bytes:
-        return b"GET %b HTTP/1.1\r\n%b\r\n" % (path, self._headers)
+    def format_get(self, path: bytes, headers: bytes = b"") -> bytes:
+        return b"GET %b HTTP/1.1\r\n%b%b\r\n" % (path, self._headers, headers)
 
-    def get(self, path: bytes) -> Response:
-        return self._exchange(self.format_get(path), False)
+    def get(self, path: bytes, headers: bytes = b"") -> Response:
+        return self._exchange(self.format_get(path, headers), False)
 
-    def post(self, path: bytes, body: bytes, key: bytes = b"", *, may_be_slow: bool) -> Response:
+    def post(self, path: bytes, body: bytes, cluster_id: str, key: bytes = b"", *,
+             may_be_slow: bool) -> Response:
+        """With a `cluster_id`, a node of another cluster runs nothing."""
         return self._exchange(
-            b"POST %b HTTP/1.1\r\n%b%bContent-Type: application/json\r\nContent-Length: %d\r\n\r\n"
-            b"%b" % (path, self._headers, key and b"Idempotency-Key: %b\r\n" % key, len(body),
-                     body), may_be_slow)
+            b"POST %b HTTP/1.1\r\n%b%b%bContent-Type: application/json\r\nContent-Length: %d\r\n"
+            b"\r\n%b" % (
+                path, self._headers,
+                b"X-Lockstep-Cluster-Id: %b\r\n" % cluster_id.encode() if cluster_id else b"",
+                key and b"Idempotency-Key: %b\r\n" % key, len(body), body), may_be_slow)
 
     def _exchange(self, request: bytes, may_be_slow: bool) -> Response:
         try:
-            channel = self._take()
+            channel = self._take(may_be_slow)
         except OSError as error:
+            if not is_network_error(error):
+                raise
             raise NetworkError(self, error, was_sent=False) from None
         try:
             channel.may_be_slow = may_be_slow
-            channel.send(request)
-            status, head = channel.read_head()
-            response = Response(status, head, b"".join(channel.read_body(head)))
+            response = channel.exchange(request)
         except BaseException as error:
             channel.socket.close()
             if isinstance(error, OSError) and is_network_error(error):
@@ -237,22 +326,13 @@ class Node:
             channel.socket.close()
         return response
 
-    def ask_role(self) -> int:
-        """Returns status 200 for the leader, and 301 for a follower that knows a leader.
+    def ask_role(self, cluster_id: str) -> Response:
+        """Gets status 200 from the leader, and 301 from a follower that knows a leader.
 
         Unlike /leader and /status, this request needs only the query permission.
         """
-        return self.post(b"/v3/pipeline?redirect", b'{"requests":[{"type":"close"}]}',
-                         may_be_slow=False).status
-
-    def is_alive(self) -> bool:
-        """Tells a node that runs a long statement from one that is frozen or out of reach."""
-        try:
-            self.get(b"/health")
-        except NetworkError as error:
-            # A stopping node refuses connections while it finishes its requests.
-            return error.is_refusal
-        return True
+        return self.post(b"/v3/pipeline?redirect", b'{"requests":[{"type":"close"}]}', cluster_id,
+                         may_be_slow=False)
 
 
 def _owning_thread() -> int:

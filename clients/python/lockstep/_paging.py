@@ -1,49 +1,112 @@
-"""Fetches a result that exceeds the server's limit for one response, in several parts."""
+"""Fetches a result that the server could neither stream nor fit into one response.
+
+That happens in a write transaction, and with release 0.3.0. The query then runs once for each
+part, on one snapshot, which is right only if every run gives the same rows and writes nothing.
+"""
 from __future__ import annotations
 
+import json
 from typing import Any
 
-from ._errors import Error
+from ._errors import Error, server_error
 from ._hrana import Result
-from ._sql import Sql, pageable_text
+from ._spool import Cells, Spool, SpoolError
+from ._sql import Sql, pageable_text, parse
 from ._stream import Stream
-from ._values import bind
+from ._values import bind, decode_row
 
-TOO_LARGE = "RESPONSE_TOO_LARGE"
 _FIRST_ROWS = 20_000
+_GROWING_PART_BYTES_MAX = 8 << 20
+_OVERLAP_ROWS_MAX = 16
+_SPOOLED_ROWS = 1000  # The application's fetches decode this many rows at a time.
+_DETERMINISTIC = parse("SELECT name FROM pragma_function_list GROUP BY name "
+                       "HAVING min(flags & 0x800)")  # That flag is SQLITE_DETERMINISTIC.
+# These functions of full-text search only read, but lack the flag.
+_SEARCH_FUNCTIONS = ("bm25", "highlight", "match", "matchinfo", "offsets", "snippet")
+_TIME_FUNCTIONS = ("date", "datetime", "julianday", "strftime", "time", "timediff", "unixepoch")
 
 
-def fetch_in_parts(stream: Stream, sql: Sql, parameters: Any) -> Result | None:
-    """Runs the query once for each part, on one snapshot. Returns None if it cannot be split."""
+class _NotPageable(Exception):
+    pass
+
+
+def is_too_large(error: Error) -> bool:
+    # SQLITE_TOOBIG is also the code for a single value that is too large.
+    return error.code == "RESPONSE_TOO_LARGE" or (
+        error.code == "SQLITE_TOOBIG" and str(error).startswith("result too large"))
+
+
+def fetch_in_parts(stream: Stream, sql: Sql, parameters: Any, error: Error) -> Result:
+    """Follows `error`, for which is_too_large() holds. Raises it if the query cannot be split."""
     text = pageable_text(sql)
     if text is None:
-        return None
-    if stream.in_transaction:
-        return _join_parts(stream, text, parameters)
-    stream.begin_with_next(Sql("BEGIN"))
+        raise error
+    has_own_transaction = not stream.in_transaction
+    if has_own_transaction:
+        stream.begin_with_next(parse("BEGIN"))
     try:
+        _check_functions(stream, text, parameters)
         return _join_parts(stream, text, parameters)
+    except _NotPageable as reason:
+        raise server_error(error.code or "", f"{error}. The client cannot fetch it in parts, "
+                                             f"because {reason}") from None
+    except SpoolError as failure:
+        raise server_error("SQLITE_FULL", str(failure)) from None
     finally:
-        stream.rollback()
+        if has_own_transaction:
+            stream.rollback()
+
+
+def _run(stream: Stream, sql: Sql, parameters: Any = ()) -> Result:
+    results: list[Result] = []
+    stream.execute(sql, bind(sql, parameters), results)
+    return results[0]
+
+
+def _check_functions(stream: Stream, text: str, parameters: Any) -> None:
+    """Reads the compiled query, because its text does not show what its views call."""
+    allowed = {*_SEARCH_FUNCTIONS,
+               *(decode_row(row)[0] for row in _run(stream, _DETERMINISTIC)["rows"])}
+    explain = Sql(f"EXPLAIN {text}")
+    has_now, reads_time = b'"now"' in bind(explain, parameters).lower(), False
+    for row in _run(stream, explain, parameters)["rows"]:
+        opcode, operand = row[1]["value"], str(row[5].get("value")).lower()
+        has_now = has_now or (opcode == "String8" and operand == "now")
+        if opcode == "Function":
+            name = operand.partition("(")[0]
+            reads_time = reads_time or name in _TIME_FUNCTIONS
+            has_now = has_now or (name in _TIME_FUNCTIONS and row[3]["value"] == "0")  # No argument
+            if name not in allowed and name not in _TIME_FUNCTIONS:
+                raise _NotPageable(f"it calls {name}(), which is not deterministic")
+    if reads_time and has_now:
+        raise _NotPageable("it may ask for the current time")
 
 
 def _join_parts(stream: Stream, text: str, parameters: Any) -> Result:
-    rows: list[Any] = []
+    """Each part begins with the last rows of the one before it, which shows rows that moved."""
+    spool, count = Spool(), 0
+    last: list[Cells] = []
     limit, may_grow = _FIRST_ROWS, True
     while True:
+        overlap = min(len(last), limit // 2)
         # The subqueries hide the numbers from the planner, so every part has the same row order.
-        part = Sql(f"{text} LIMIT (SELECT {limit}) OFFSET (SELECT {len(rows)})")
-        results: list[Result] = []
+        part = Sql(f"{text} LIMIT (SELECT {limit}) OFFSET (SELECT {count - overlap})")
         try:
-            stream.execute(part, bind(part, parameters), results)
+            result = _run(stream, part, parameters)
         except Error as error:
-            if error.code != TOO_LARGE or limit == 1:
+            if not is_too_large(error) or limit == 1:
                 raise
             limit, may_grow = limit // 2, False
             continue
-        result = results[0]
-        rows += result["rows"]
-        if len(result["rows"]) < limit:
-            result["rows"] = rows
-            return result
-        limit *= 2 if may_grow else 1
+        rows = list(result["rows"])
+        if rows[:overlap] != last[len(last) - overlap:]:
+            raise _NotPageable("its rows differed when it was run again")
+        size = 0
+        for start in range(overlap, len(rows), _SPOOLED_ROWS):
+            encoded = json.dumps(rows[start:start + _SPOOLED_ROWS]).encode()
+            spool.add(encoded)
+            size += len(encoded)
+        if len(rows) < limit:
+            return result | {"rows": spool}
+        count, last = count + len(rows) - overlap, rows[-_OVERLAP_ROWS_MAX:]
+        limit *= 2 if may_grow and size <= _GROWING_PART_BYTES_MAX else 1

@@ -11,6 +11,7 @@ import time
 from typing import NamedTuple
 
 from ._hrana import Reply
+from ._spool import Spool
 from ._sql import Kind, Sql, Statement
 
 _BYTES_MAX = 1 << 20
@@ -76,6 +77,8 @@ def _digest(reply: Reply, skipped: int, rowid: int) -> tuple[bytes, int]:
     for result in reply.results[skipped:]:
         # Where the old stream repeats a rowid from before the transaction, a new one has none or 0.
         rowid = int(result["last_insert_rowid"] or 0) or rowid
-        seen.append((result["cols"], result["rows"], result["affected_row_count"], rowid))
+        rows = result["rows"]
+        seen.append((result["cols"], rows.digest() if isinstance(rows, Spool) else rows,
+                     result["affected_row_count"], rowid))
     # Version 2 of this format does not depend on which objects are shared or interned.
     return hashlib.sha256(marshal.dumps(seen, 2)).digest(), rowid

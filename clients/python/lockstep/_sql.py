@@ -27,8 +27,6 @@ _SETTINGS = frozenset({
 _SWITCHES = _SETTINGS - {"analysis_limit", "query_only"}
 _BOOLEANS = frozenset({"on", "off", "1", "0", "true", "false", "yes", "no"})
 _NUMBER = re.compile("(0x[0-9a-f]{1,8})|[0-9]{1,10}")
-_VOLATILE = frozenset({"random", "randomblob", "rand", "'now'", "current_date", "current_time",
-                       "current_timestamp"})
 _CACHED_LENGTH_MAX = 4096
 
 
@@ -173,14 +171,14 @@ def _starts_trigger(head: list[str]) -> bool:
 
 
 def pageable_text(sql: Sql) -> str | None:
-    """Returns the text to which LIMIT can be appended, if repeating the query repeats its rows."""
+    """Returns the text to which LIMIT can be appended, or None if there is none."""
     if sql.kind is not Kind.READ or sql.word not in ("select", "with"):
         return None
     depth = end = 0
     for match in _TOKEN.finditer(sql.text):
         word = (match[1] or ";").lower()
         depth += (word == "(") - (word == ")")
-        if word in _VOLATILE or (word == "limit" and depth == 0):
+        if word == "limit" and depth == 0:
             return None
         end = end if word == ";" else match.end()
     return sql.text[:end]

@@ -12,7 +12,7 @@ from ._cluster import Cluster, ClusterBackoff
 from ._counters import Counters
 from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
                       RetryableError, server_error)
-from ._hrana import UNSETTLED_CODES, Call, Reply, Result, format_request
+from ._hrana import REPLACED, UNSETTLED_CODES, Call, Reply, Result, format_request
 from ._http import Node
 from ._record import Record, is_recordable
 from ._sql import Kind, Sql, Statement, parse
@@ -41,14 +41,15 @@ class Stream:
         self._pid = os.getpid()
         self._baton: str | None = None
         self._owner: Node | None = None  # The node that ran the last request.
+        self._cluster_id = ""  # The cluster that ran the last request, if the stream still exists.
         self._settings: dict[str, Statement] = {}
         self._unsent_settings: dict[str, Statement] = {}
         self._unsent_begin: Statement | None = None
         self._is_open = False  # The server may have a transaction for `_baton`.
         self._record: Record | None = None  # That of the open transaction, if it can be repeated.
-        self._began_with_savepoint = False
+        self._began_with_savepoint = self._began_with_lock = False
         self._has_written = False  # These two describe the current transaction.
-        self._has_locked = False
+        self._uses_writer = False  # As the server tells. With release 0.3.0, first words decide.
         self._failure: tuple[type[Error], str, str] | None = None  # Class, code and message.
         self._has_objects = False
         self._has_lost_objects = False
@@ -59,8 +60,13 @@ class Stream:
 
     @property
     def can_restart(self) -> bool:
-        """A rollback would undo nothing, and hide no error."""
+        """No statement is known to have written, and ending the transaction hides no error."""
         return not self._has_written and not self._failure
+
+    @property
+    def holds_writer(self) -> bool:
+        """If it does, even a SELECT of the open transaction may have written."""
+        return self._is_open and self._uses_writer
 
     @property
     def is_untouched(self) -> bool:
@@ -71,12 +77,13 @@ class Stream:
         return ClusterBackoff(self.cluster, self.timeout, self.first_contact_timeout)
 
     def begin_with_next(self, sql: Sql) -> None:
-        self._has_written, self._has_locked = False, sql.kind is not Kind.BEGIN_DEFERRED
+        self._has_written = False
+        self._uses_writer = self._began_with_lock = sql.kind is not Kind.BEGIN_DEFERRED
         self._unsent_begin = sql, sql.json + b"}"
 
     def take_writer(self) -> None:
         """Makes the open transaction take the writer, unless it has written or locked."""
-        if not self.in_transaction or self._has_written or self._has_locked:
+        if not self.in_transaction or self._uses_writer or self._failure:
             return
         if self.is_untouched:
             self.begin_with_next(_BEGIN_IMMEDIATE)
@@ -122,28 +129,30 @@ class Stream:
         if self._failure:
             kind, code, message = self._failure
             raise server_error(code, f"{message}. Statements are refused until rollback()", kind)
-        texts = [sql for sql, _ in statements]
-        first, was_in_transaction = texts[0].kind, self.in_transaction
+        head, was_in_transaction = statements[0][0], self.in_transaction
+        first = head.kind
         if not was_in_transaction:
-            self._has_written, self._has_locked = False, True
-        if first is not Kind.COMMIT and first is not Kind.BEGIN and not texts[0].setting:
-            self._has_written = self._has_written or any(
-                sql.kind is not Kind.READ for sql in texts)
+            self._has_written = self._uses_writer = False
+            self._began_with_lock = first is Kind.BEGIN
+        only_reads = first is Kind.READ and (
+            len(statements) == 1 or all(sql.kind is Kind.READ for sql, _ in statements))
+        if not (only_reads or first is Kind.COMMIT or first is Kind.BEGIN or head.setting):
+            self._has_written = True
         # The reads of a snapshot are valid whatever becomes of the COMMIT.
         ends_snapshot = first is Kind.COMMIT and was_in_transaction and not (
-            self._has_written or self._has_locked or self._has_objects)
+            self._uses_writer or self._has_objects)
         if self._is_open:
             commits = (first is Kind.COMMIT and not ends_snapshot) or (
                 first is Kind.RELEASE and self._began_with_savepoint)
         else:
             self._began_with_savepoint = first is Kind.SAVEPOINT and not self._unsent_begin
-            commits = not self._unsent_begin and any(sql.kind is Kind.WRITE for sql in texts)
+            commits = not self._unsent_begin and (first is Kind.READ or first is Kind.WRITE)
         if self._record and (ends_snapshot or self._record.is_stale or (
-                commits and self._record.has_only_locked) or not is_recordable(texts[0])):
+                commits and self._record.has_only_locked) or not is_recordable(head)):
             self._record = None
-        call = Call(self.cluster, self.new_backoff(), None)
+        call = Call(self.cluster, self.new_backoff(), None, self._cluster_id)
         try:
-            reply = self._run(call, statements, commits, results)
+            reply = self._run(call, statements, commits, only_reads, results)
         except Error as error:
             if isinstance(error, OutcomeUnknownError):
                 self._replace()
@@ -154,10 +163,9 @@ class Stream:
         if ends_snapshot and reply.code in TRANSIENT_CODES:
             self.rollback()
         elif reply.code:
-            raise self._error_of(reply, call.backoff.timeout, was_in_transaction,
-                                 first is Kind.COMMIT)
+            raise self._error_of(reply, call, was_in_transaction, first is Kind.COMMIT)
 
-    def _run(self, call: Call, statements: list[Statement], commits: bool,
+    def _run(self, call: Call, statements: list[Statement], commits: bool, only_reads: bool,
              results: list[Result]) -> Reply:
         was_open = self._is_open
         while True:
@@ -169,7 +177,24 @@ class Stream:
             settings = list(self._unsent_settings.values())
             sent = [self._unsent_begin, *statements] if self._unsent_begin else statements
             request = format_request(self._baton, [json for _, json in settings + sent])
-            reply = call.commit(request, was_open) if commits else call.send(request)
+            if not commits:
+                reply = call.send(request)
+            elif not only_reads:
+                reply = call.commit(request, was_open)
+            elif not self._has_objects:
+                reply = call.read(request)
+            else:
+                # Here a key would cost every read a log entry. The stream accepts its baton only
+                # once, and its loss is an error, so the request cannot run twice.
+                reply = call.send(request)
+                call.is_in_doubt = not reply.has_run and reply.code in UNSETTLED_CODES
+            if reply.code == REPLACED:
+                self._replace()
+                call.cluster_id = ""
+                if was_open:
+                    return Reply("TRANSACTION_ABORTED",
+                                 f"{_STREAM_LOST}: {reply.message}. Run it again")
+                continue
             # Only STREAM_EXPIRED proves that a commit has had no effect, and never will have.
             if was_open and self._record and reply.is_stream_lost and not reply.results and (
                     not commits or reply.code == "STREAM_EXPIRED"):
@@ -180,7 +205,7 @@ class Stream:
                              f"{_STREAM_LOST}. {obstacle}. Run it again")
             done = reply.results[len(settings) + len(sent) - len(statements):]
             is_transient = reply.code in TRANSIENT_CODES
-            self._note(reply, call.node, is_transient)
+            self._note(reply, call, is_transient)
             self._note_in_record(sent, reply, len(settings), was_open)
             if was_open or not is_transient or commits:
                 self._note_results(statements, done)
@@ -192,7 +217,7 @@ class Stream:
                 return reply
             # The application has seen nothing of this transaction, so it can start again.
             self._end_on_server()
-            if not call.backoff.wait():
+            if call.is_in_doubt or not call.backoff.wait():
                 return reply
 
     def _repeat(self, record: Record, call: Call) -> str:
@@ -224,8 +249,9 @@ class Stream:
             reply = call.send(format_request(
                 self._baton, [json for _, json in settings + request.statements]))
             if reply.baton:
-                self._baton, self._owner = reply.baton, call.node
-                self._is_open = reply.in_transaction
+                self._note_stream(reply, call)
+            if reply.code == REPLACED:
+                raise _Mismatch(f"The client cannot repeat it, because {reply.message}")
             passing = TRANSIENT_CODES if request is record.requests[0] else UNSETTLED_CODES
             if reply.is_stream_lost or reply.code in passing:
                 raise _Mismatch("", reply.is_stream_lost)
@@ -247,9 +273,20 @@ class Stream:
             if self._record and (has_failed_commit or not self._record.add(sent, reply, skipped)):
                 self._record = None
 
-    def _note(self, reply: Reply, node: Node | None, is_transient: bool) -> None:
+    def _note_stream(self, reply: Reply, call: Call) -> None:
+        self._baton, self._is_open = reply.baton, reply.in_transaction
+        self._owner, self._cluster_id = call.node, call.cluster_id
+        if reply.used_writer is None:
+            self._uses_writer = self._uses_writer or self._has_written or self._began_with_lock
+        elif reply.used_writer and not self._uses_writer:
+            self._uses_writer = True
+            # Without a lock or TEMP objects, only a statement that writes needs the writer.
+            if not self._began_with_lock and not self._has_objects:
+                self._has_written = True
+
+    def _note(self, reply: Reply, call: Call, is_transient: bool) -> None:
         if reply.has_run and reply.baton:
-            self._baton, self._owner, self._is_open = reply.baton, node, reply.in_transaction
+            self._note_stream(reply, call)
             if len(reply.results) >= len(self._unsent_settings):
                 self._unsent_settings.clear()
             if self._has_objects and reply.code in ("TRANSACTION_ABORTED", "OUTCOME_UNKNOWN"):
@@ -268,7 +305,7 @@ class Stream:
             if sql.creates_objects:
                 self._has_objects, self._has_lost_objects = has_stream, not has_stream
 
-    def _error_of(self, reply: Reply, timeout: float, was_in_transaction: bool,
+    def _error_of(self, reply: Reply, call: Call, was_in_transaction: bool,
                   ends_transaction: bool) -> Error:
         code, message = reply.code, reply.message
         if code == "ALREADY_COMMITTED":
@@ -283,8 +320,10 @@ class Stream:
             message = f"{_STREAM_LOST}. Run it again. The server reported: {message}"
         elif code in ("OUTCOME_UNKNOWN", "UNAVAILABLE"):
             code = "UNAVAILABLE"
-            message = (f"no node could run the statement within {timeout:g} s, and it had no "
-                       f"effect. The last attempt failed with: {message}")
+            effect = ("it had no effect unless it calls a function that writes" if call.is_in_doubt
+                      else "it had no effect")
+            message = (f"no node could run the statement within {call.backoff.timeout:g} s, and "
+                       f"{effect}. The last attempt failed with: {message}")
         if ends_transaction:
             self.rollback()
         if self._has_lost_objects:
@@ -317,6 +356,7 @@ class Stream:
 
     def _replace(self) -> None:
         self._baton, self._owner, self._is_open = None, None, False
+        self._cluster_id = ""
         self._unsent_settings = dict(self._settings)
         self._has_lost_objects = self._has_lost_objects or self._has_objects
         self._has_objects = False
@@ -329,7 +369,7 @@ class Stream:
         reply = Reply()
         try:
             request = format_request(self._baton, [_ROLLBACK], closes)
-            call = Call(self.cluster, self.new_backoff(), self._owner)
+            call = Call(self.cluster, self.new_backoff(), self._owner, self._cluster_id)
             reply = call.attempt(request, may_be_slow=False)
         finally:
             if reply.baton and not reply.in_transaction and reply.code not in TRANSIENT_CODES:
@@ -343,4 +383,4 @@ class Stream:
         try:
             self._end_on_server(closes)
         finally:
-            self._unsent_begin = self._failure = None
+            self._unsent_begin = self._failure = self._record = None

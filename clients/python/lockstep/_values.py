@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
-from ._errors import ProgrammingError
+from ._errors import OperationalError, ProgrammingError
 from ._sql import Kind, Sql
 
 PARSE_DECLTYPES = 1
@@ -119,17 +119,43 @@ def bind(sql: Sql, parameters: Any = ()) -> bytes:
     return b'%b,"args":[%b]}' % (sql.json, values.encode())
 
 
-def _decode_blob(cell: dict[str, Any]) -> bytes:
+def _decode_base64(cell: dict[str, Any]) -> bytes:
     return binascii.a2b_base64(cell["base64"] + "==")
 
 
 def decode_row(cells: list[dict[str, Any]]) -> tuple[Any, ...]:
-    return tuple([int(cell["value"]) if (kind := cell["type"]) == "integer"
-                  else _decode_blob(cell) if kind == "blob"
-                  else cell.get("value") for cell in cells])
+    """Raises UnicodeDecodeError for text that is not UTF-8, which comes with its bytes."""
+    return tuple([int(cell["value"]) if cell["type"] == "integer"
+                  else cell.get("value") if "base64" not in cell
+                  else _decode_base64(cell) if cell["type"] == "blob"
+                  else _decode_base64(cell).decode() for cell in cells])
 
 
-def as_bytes(value: bytes | str | int | float) -> bytes:
+def convert_cell(cell: dict[str, Any], column: str, converter: Converter | None,
+                 text_factory: Callable[[bytes], Any]) -> Any:
+    """Returns the value that the sqlite3 module gives the application."""
+    kind = cell["type"]
+    value = (_decode_base64(cell) if "base64" in cell
+             else int(cell["value"]) if kind == "integer" else cell.get("value"))
+    if converter:
+        content = b"" if value is None else _as_bytes(value)
+        return converter(content) if content else None
+    if kind != "text":
+        return value
+    if text_factory is not str:
+        return text_factory(_as_bytes(value))
+    if isinstance(value, str):
+        return value
+    content = _as_bytes(value)
+    try:
+        return content.decode()
+    except UnicodeDecodeError:
+        message = b"Could not decode to UTF-8 column '%b' with text '%b'" % (
+            column.encode(), content.partition(b"\0")[0])
+        raise OperationalError(message[:198].decode("ascii", "replace")) from None
+
+
+def _as_bytes(value: Any) -> bytes:
     """Returns what SQLite's cast to BLOB gives, which is the input of a converter."""
     if isinstance(value, bytes):
         return value

@@ -59,8 +59,20 @@ def with_factory(target, name, factory, action):
         setattr(target, name, old)
 
 
+def read_old_text(db, sql, error):
+    """Takes the bytes of each row that cannot be decoded."""
+    cursor, rows = db.execute(sql), []
+    while True:
+        try:
+            rows.append(next(cursor))
+        except StopIteration:
+            return rows
+        except error as failure:
+            rows.append((str(failure), with_factory(db, "text_factory", bytes, cursor.fetchone)))
+
+
 HELPERS = {"collections": collections, "datetime": datetime} | {each.__name__: each for each in (
-    Conforming, Text, run, block, skip_bad_rows, with_factory)}
+    Conforming, Text, run, block, skip_bad_rows, with_factory, read_old_text)}
 
 ODD_VALUES = r"""None True 0 -1 2**63-1 -2**63 2**63 1.0 -0.0 0.1 5e-324 1e308 2.0**63 float('inf')
     float('-inf') float('nan') '' '1' 'a\0b' '\ud800' '\ufffd' 'é\u2028😀"\\\n' "';--" 'x'*5000
@@ -72,6 +84,10 @@ FIELDS = {
     "k": [str(number) for number in range(1, 9)],
     "v": ODD_VALUES + [str(number) for number in range(1, 30)],
     "c": ["db", "cur"],
+    "text": [f"CAST(x'{each}' AS TEXT)" for each in (
+        "4dfc6c6c6572", "ff", "c3", "eda080", "c080", "f4908080", "6100e9", "efbfbd", "c3a9")],
+    "factory": ["str", "bytes", "bytearray", "lambda text: text.decode('latin-1')",
+                "lambda text: text.decode()"],
     "on": ["ON", "OFF", "1", "0", "2", "yes", "'true'", "no"],
     "switch": ["foreign_keys", "main.foreign_keys", "recursive_triggers", "case_sensitive_like",
                "ignore_check_constraints", "reverse_unordered_selects"],
@@ -117,6 +133,10 @@ QUERIES = [
     ' len(r), dict(r), r == r) for r in db.execute("SELECT {k} AS id, 0 AS É, ? AS é", [{v}])])',
     'with_factory(db, "text_factory", bytes, lambda: run({c}, "SELECT ?, \'é\'", [{v}]))',
     'with_factory(db, "text_factory", len, db.execute("SELECT ?", [{v}]).fetchall)',
+    'with_factory(db, "text_factory", {factory}, lambda: run({c}, "SELECT {text}, x\'ff\', 1.5"))',
+    'with_factory(db, "text_factory", {factory}, lambda: run({c}, "SELECT v FROM t ORDER BY id"))',
+    'run({c}, "SELECT {text} AS \\"a [raw]\\", {text}")',
+    'read_old_text(db, "VALUES (1), ({text}), ({text}), (4)", m.OperationalError)',
     'run({c}, "PRAGMA {switch} = {on}")', 'run({c}, "PRAGMA {switch}({on})")',
     'run({c}, "PRAGMA {switch}")', 'run({c}, "PRAGMA missing.foreign_keys = ON")',
     'run({c}, "PRAGMA automatic_index = ON", [1])', 'run({c}, "PRAGMA table_info(t)")',
@@ -132,7 +152,7 @@ WRITES = [
     'run({c}, "INSERT INTO t(v) VALUES (abs(?))", [-2**63])',
     'run({c}, "DELETE FROM t; DELETE FROM pair")',
     'run({c}, "-- c\\ninsert OR {conflict} INTO t(v) VALUES (?), ({k})", [{v}])',
-    'run({c}, "REPLACE INTO t(v) VALUES ({k})")',
+    'run({c}, "REPLACE INTO t(v) VALUES ({k})")', 'run({c}, "REPLACE INTO t(v) VALUES ({text})")',
     'run({c}, "WITH x AS (SELECT ?) INSERT INTO t(v) SELECT * FROM x", [{v}])',
     'run({c}, "INSERT INTO child(parent) VALUES ({k})")',
     'run({c}, "INSERT INTO pair VALUES ({k}, ?1) ON CONFLICT DO UPDATE SET v = ?1", [{v}])',

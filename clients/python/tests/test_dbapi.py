@@ -2,6 +2,7 @@
 import collections
 import datetime
 import enum
+import functools
 import sqlite3
 import threading
 
@@ -139,6 +140,22 @@ class LikeSqlite(ClusterTest):
                      "SELECT 1 AS 'a [raw]', 2.0 AS 'b[raw]', 1e20 AS 'c [raw]', 3 AS 'd [none]', "
                      "x'00' AS 'e [raw]', '' AS 'f [raw]', 0 AS 'g [raw]'",
                      detect_types=lockstep.PARSE_DECLTYPES | lockstep.PARSE_COLNAMES)
+
+    def test_text_that_is_not_utf8(self):
+        query = "SELECT 1, CAST(x'4dfc6c6c6572' AS TEXT) AS 'name [raw]'"
+        seen = []
+        for module, connect in [(lockstep, self.connect),
+                                (sqlite3, functools.partial(sqlite3.connect, ":memory:"))]:
+            module.register_converter("raw", lambda content: ("raw", content))
+            plain, converting = connect(), connect(detect_types=module.PARSE_COLNAMES)
+            self.closers += [plain.close, converting.close]
+            cursor = plain.execute(query)
+            with self.assertRaisesRegex(module.OperationalError, "Could not decode") as caught:
+                cursor.fetchall()
+            plain.text_factory = bytes
+            seen.append((str(caught.exception), cursor.fetchall(),
+                         converting.execute(query).fetchall()))
+        self.assertEqual(*seen)
 
 
 class Api(ClusterTest):

@@ -19,6 +19,9 @@ UNSUPPORTED = """backup blobopen create_aggregate create_collation create_functi
     load_extension serialize set_authorizer set_progress_handler set_trace_callback setconfig
     setlimit""".split()
 
+for each in (sqlite3, lockstep):
+    each.register_converter("raw", lambda content: ("raw", content))
+
 
 class Session:
     """One connection of one module."""

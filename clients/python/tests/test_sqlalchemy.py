@@ -269,7 +269,8 @@ class Contention(EngineTest):
                 session.flush()
         with self.assertRaisesRegex(sa.exc.OperationalError, self.READ_COMMITTED):
             rename(self.accounts())
-        for options in {"query": self.READ_COMMITTED}, {"isolation_level": "READ COMMITTED"}:
+        for options in {"query": self.READ_COMMITTED}, {"isolation_level": "READ COMMITTED"}, {
+                "query": self.READ_COMMITTED, "isolation_level": "READ UNCOMMITTED"}:
             rename(self.accounts(**options))
             self.assertEqual(self.rows("SELECT name, balance FROM account"), [("ada", 100)])
 
@@ -320,7 +321,7 @@ class Contention(EngineTest):
 
     def test_a_transaction_can_be_exclusive_from_its_start(self):
         def has_locked(connection):
-            return connection.connection.dbapi_connection._stream._has_locked
+            return connection.connection.dbapi_connection._stream._began_with_lock
         engine = self.engine()
         self.assertFalse(run_transaction(engine, has_locked))
         self.assertTrue(run_transaction(engine, has_locked, exclusive=True))

@@ -61,6 +61,12 @@ def _without_transaction(connection: lockstep.Connection) -> Iterator[None]:
         connection.autocommit = mode
 
 
+def _keep_writes_of_reads(connection: lockstep.Connection) -> None:
+    """Precedes the restart of a transaction. Under a lock, a SELECT may have written unnoticed."""
+    if connection._stream.holds_writer:
+        connection.commit()
+
+
 @contextlib.contextmanager
 def _advising(connection: lockstep.Connection) -> Iterator[None]:
     """Names the remedy if a transaction's first write conflicts with its earlier reads."""
@@ -89,6 +95,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
     driver = "lockstep"
     statement_compiler = _Compiler
     supports_statement_cache = True
+    _url_level: str | None = None
 
     @classmethod
     def import_dbapi(cls) -> ModuleType:
@@ -106,6 +113,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
     def on_connect_url(self, url: Any) -> Callable[[Any], None]:
         """Unlike SQLite's dialect it adds no functions, because the server has REGEXP and floor."""
         options = parse_url(url)
+        self._url_level = options.level
         # These attributes hold the argument of create_engine() in SQLAlchemy 1.4 and in 2.0.
         level = (getattr(self, "isolation_level", None)
                  or getattr(self, "_on_connect_isolation_level", None) or options.level)
@@ -139,7 +147,10 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         if level == "AUTOCOMMIT":
             connection.isolation_level = None
         else:
-            connection.isolation_level, state.level = state.begin_mode, level
+            # An application may hard-code the weakest level. The URL's choice satisfies it.
+            is_relaxed = level == "READ UNCOMMITTED" and self._url_level == "READ COMMITTED"
+            state.level = "READ COMMITTED" if is_relaxed else level
+            connection.isolation_level = state.begin_mode
 
     def get_table_names(self, connection: Any, schema: str | None = None,
                         **options: Any) -> list[str]:
@@ -158,6 +169,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         state.is_retried = True
         self.do_begin(connection)
         if is_exclusive and connection.in_transaction and connection._stream.can_restart:
+            _keep_writes_of_reads(connection)
             with _without_transaction(connection):
                 connection.execute("BEGIN EXCLUSIVE")
         return connection.in_transaction
@@ -213,6 +225,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         """With the sqlite3 module, these statements work until the first write."""
         connection, state = _unwrap(cursor.connection)
         if connection._stream.can_restart and not _is_autocommit(connection):
+            _keep_writes_of_reads(connection)
             try:
                 with _without_transaction(connection):
                     cursor.execute(sql.text, parameters)
