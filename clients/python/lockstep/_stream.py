@@ -184,8 +184,8 @@ class Stream:
             elif not self._has_objects:
                 reply = call.read(request)
             else:
-                # Here a key would cost every read a log entry. The stream accepts its baton only
-                # once, and its loss is an error, so the request cannot run twice.
+                # These reads run on the writer, which would store each result with its key. The
+                # baton is accepted once and the stream's loss is an error, so none can run twice.
                 reply = call.send(request)
                 call.is_in_doubt = not reply.has_run and reply.code in UNSETTLED_CODES
             if reply.code == REPLACED:
