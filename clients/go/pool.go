@@ -14,31 +14,47 @@ import (
 // After db.Exec("BEGIN") the transaction stays open for the next calls, as with SQLite's drivers.
 // It is rolled back if the call that began it has failed, or if its sql.Conn is being closed: the
 // program has then given it up, and it would swallow the writes of the pool's next user.
+//
+// If the driver cannot tell these cases apart, it rolls back and fails the next statements. They
+// then neither commit by themselves nor vanish in a transaction that the program has given up.
 func (c *conn) IsValid() bool {
 	if !c.inTransaction() || c.tx.isPooled {
 		return true
 	}
-	if c.lastCallFailed || isCalledBySQLConn() {
+	switch caller := callingType(); {
+	case c.lastCallFailed, caller == "Conn":
 		c.rollBack()
 		c.tx.wasGivenUp = true
-	} else {
+	case caller == "DB", caller == "Stmt", caller == "Rows", caller == "Row":
 		c.tx.isPooled = true
+	default:
+		c.rollBack()
+		c.tx.isPooled = true
+		c.tx.failure = newError("SQLITE_ABORT", "a transaction that began in SQL was rolled back when its connection returned "+
+			"to the pool; send ROLLBACK, and use a sql.Tx, or one sql.Conn from BEGIN to COMMIT")
 	}
 	return true
 }
 
-// isCalledBySQLConn looks at the stack, because database/sql makes the same calls to a driver for
-// db.Exec as for db.Conn, conn.ExecContext and conn.Close.
-func isCalledBySQLConn() bool {
-	var callers [32]uintptr
+// callingType returns the type of database/sql whose method the program has called, or else "".
+// Only the stack shows that: a driver gets the same calls for db.Exec as for db.Conn, conn.ExecContext
+// and conn.Close. The result depends only on exported names, and ignores calls further out, such as
+// that of a conn.Raw whose function uses the pool.
+func callingType() (name string) {
+	var callers [64]uintptr
 	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
-	for more := true; more; {
+	for isInside, more := false, true; more; {
 		var frame runtime.Frame
-		if frame, more = frames.Next(); strings.HasPrefix(frame.Function, "database/sql.(*Conn).") {
-			return true
+		frame, more = frames.Next()
+		function, ok := strings.CutPrefix(frame.Function, "database/sql.")
+		if isInside && !ok {
+			return name
+		}
+		if isInside = ok; ok {
+			name, _, _ = strings.Cut(strings.TrimPrefix(function, "(*"), ")")
 		}
 	}
-	return false
+	return ""
 }
 
 // ResetSession tells database/sql that it may keep a connection after a cancelled transaction.
