@@ -120,7 +120,9 @@ func FollowChanges(ctx context.Context, db *sql.DB, options FeedOptions, handle 
 			if f.cluster.mayRepeat(ctx, &f.pauses) {
 				continue
 			}
-			failure.Code = codeUnavailable
+			if failure.Code != codeWrongCluster {
+				failure.Code = codeUnavailable
+			}
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -174,20 +176,38 @@ func feedFailure(address string, status int, text string) *Error {
 	return newError(code, "%s ended the change feed with status %d: %.500q", address, status, strings.TrimSpace(text))
 }
 
+func (f *feed) checkCluster(ctx context.Context, got report) *Error {
+	switch own := f.cluster.clusterID(); {
+	case got.isForeign(own):
+		return f.cluster.meetStranger(ctx, got.node.address, own, got.clusterID)
+	case got.clusterID != "":
+		return f.cluster.admit(got.node.address, got.clusterID)
+	}
+	return nil
+}
+
 // follow reads from one node. It returns why that ended, or else the error of handle.
 func (f *feed) follow(ctx context.Context, from *choice) (*Error, error) {
 	address := from.node.address
-	h, err := from.node.dial(ctx, true)
-	if err != nil {
-		return networkError(address, err, true), nil
+	// A node of another cluster would report that the position is lost, or serve its own changes.
+	if failure := f.checkCluster(ctx, from.node.probe(ctx, f.cluster.clusterID())); failure != nil {
+		return failure, nil
+	}
+	h, failure := from.node.connect(ctx, true)
+	if failure != nil {
+		return failure, nil
 	}
 	defer h.socket.abort()
 	defer h.socket.watch(ctx)()
-	head, err := h.send(f.target(), "")
+	head, err := h.send(call{target: f.target()})
 	if err != nil {
 		return networkError(address, err, false), nil
 	}
 	f.cluster.hasResponded.Store(true)
+	// Behind a load balancer, this may be another node than the one that was asked.
+	if got := (report{from.node, head.status, head.clusterID}); got.isForeign(f.cluster.clusterID()) {
+		return f.checkCluster(ctx, got), nil
+	}
 	if head.status != 200 {
 		body, _ := head.readAll(nil)
 		return feedFailure(address, head.status, string(body)), nil

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 )
 
@@ -36,48 +35,22 @@ type node struct {
 	headers string // The end of the request line, and the headers that every request has.
 	tls     *tls.Config
 	timeout time.Duration
-
-	checking chan struct{} // Held during a health check. It guards the fields below.
-	checked  time.Time
-	wasAlive bool
+	healthChecks
 }
 
-// ask sends one request on a connection of its own.
-func (n *node) ask(ctx context.Context, target string, body ...[]byte) (status int, err error) {
+// ask sends one request on a connection of its own. After an error the response is zero.
+func (n *node) ask(ctx context.Context, c call, body ...[]byte) (head response, err error) {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
 	defer cancel()
-	h, err := n.dial(ctx, false)
+	h, err := n.dial(ctx)
 	if err == nil {
 		defer h.socket.Close()
-		status, _, _, err = h.exchange(ctx, target, "", body...)
+		head, err = h.exchange(ctx, c, body...)
 	}
 	if err != nil && ctx.Err() != nil {
-		return 0, ctx.Err()
+		err = ctx.Err()
 	}
-	return status, err
-}
-
-// isAlive checks the node's health. All connections that wait for the node share one check.
-func (n *node) isAlive(ctx context.Context) bool {
-	select {
-	case n.checking <- struct{}{}:
-		defer func() { <-n.checking }()
-	case <-ctx.Done():
-		return false
-	}
-	if time.Since(n.checked) < healthCheckAfter/2 {
-		return n.wasAlive
-	}
-	_, err := n.ask(ctx, "/v3")
-	if ctx.Err() != nil {
-		return false
-	}
-	// A host that refuses the check would also reset the waiting connection if the node had died.
-	var network net.Error
-	isSilent := (errors.As(err, &network) && network.Timeout()) ||
-		errors.Is(err, syscall.EHOSTUNREACH) || errors.Is(err, syscall.ENETUNREACH)
-	n.checked, n.wasAlive = time.Now(), !isSilent
-	return n.wasAlive
+	return head, err
 }
 
 // choice is the result of a lookup.
@@ -90,6 +63,7 @@ type choice struct {
 }
 
 type cluster struct {
+	identity
 	config       Config
 	nodes        []*node
 	current      atomic.Pointer[choice]
@@ -102,8 +76,9 @@ type cluster struct {
 func newCluster(config Config) *cluster {
 	c := &cluster{config: config, lookingUp: make(chan struct{}, 1)}
 	for _, address := range config.Addresses {
-		n := &node{address: address, timeout: config.NodeTimeout, checking: make(chan struct{}, 1)}
-		n.headers = " HTTP/1.1\r\nHost: " + address
+		n := &node{address: address, timeout: config.NodeTimeout}
+		n.checking, n.recent = make(chan struct{}, 1), map[string]healthCheck{}
+		n.headers = " HTTP/1.1\r\nHost: " + address + "\r\nX-Lockstep-Options: identity, writer, bytes, loss, parts"
 		if config.User != "" {
 			n.headers += "\r\nAuthorization: Basic " + base64.StdEncoding.EncodeToString([]byte(config.User+":"+config.Password))
 		}
@@ -116,6 +91,8 @@ func newCluster(config Config) *cluster {
 		c.nodes = append(c.nodes, n)
 	}
 	c.config.Password = ""
+	c.id.Store("")
+	c.isSurveyed.Store(len(c.nodes) == 1)
 	first := &choice{node: c.nodes[len(c.nodes)-1]}
 	first.failed.Store(true)
 	c.current.Store(first)
@@ -150,43 +127,60 @@ func (c *cluster) choose(ctx context.Context) *choice {
 	return c.current.Load()
 }
 
-// lookUp asks the nodes in turn, and the node `last` last. Without a leader it prefers a follower
-// that knows one, and then any node that responds.
+// lookUp asks the nodes in turn, and the node `last` last. Without a leader it returns the node with
+// the best rank.
 func (c *cluster) lookUp(ctx context.Context, last *node) *choice {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type answer struct {
-		node   *node
-		status int
-	}
 	after := slices.Index(c.nodes, last) + 1
 	order := slices.Concat(c.nodes[after:], c.nodes[:after])
-	answers := make(chan answer, len(order))
-	best := answer{node: order[0]}
+	best := report{node: order[0]}
+	if !c.isSurveyed.Load() && !c.survey(ctx) {
+		return &choice{node: best.node}
+	}
+	own, reports := c.clusterID(), make(chan report, len(order))
 	for asked, answered := 0, 0; answered < len(order); {
 		if asked < len(order) {
-			go func(n *node) {
-				status, _ := n.ask(ctx, leaderOnlyPath, []byte(`{"requests":[{"type":"close"}]}`))
-				answers <- answer{n, status}
-			}(order[asked])
+			go func(n *node) { reports <- n.probe(ctx, own) }(order[asked])
 			asked++
 		}
 		select {
-		case got := <-answers:
-			answered++
-			if got.status == 200 {
+		case got := <-reports:
+			if answered++; got.rank(own) == rankLeader {
 				return &choice{node: got.node, isLeader: true}
 			}
-			if (best.status == 0 && got.status != 0) || (best.status != 301 && got.status == 301) {
+			if got.rank(own) > best.rank(own) {
 				best = got
 			}
 		case <-time.After(lookupStagger):
-			if asked == len(order) && best.status != 0 {
+			if asked == len(order) && best.rank(own) > rankForeign {
 				return &choice{node: best.node}
 			}
 		}
 	}
 	return &choice{node: best.node}
+}
+
+const (
+	rankSilent  = iota
+	rankForeign // It will refuse the request, and so explain the failure or lead to an adoption.
+	rankResponds
+	rankKnowsLeader
+	rankLeader
+)
+
+func (r report) rank(own string) int {
+	switch {
+	case r.status == 0:
+		return rankSilent
+	case r.isForeign(own):
+		return rankForeign
+	case r.status == 200:
+		return rankLeader
+	case r.status == 301:
+		return rankKnowsLeader
+	}
+	return rankResponds
 }
 
 // closeStream rolls back the transaction of a stream, without making the caller wait. The baton may
@@ -197,7 +191,7 @@ func (c *cluster) closeStream(owner *node, baton string) {
 	go func() {
 		defer c.background.RUnlock()
 		for failures, end := 0, time.Now().Add(silentNodeWait); failures < 3; {
-			_, err := owner.ask(context.Background(), pipelinePath, body)
+			_, err := owner.ask(context.Background(), call{target: pipelinePath, clusterID: c.clusterID()}, body)
 			var network net.Error
 			if err != nil && !(errors.As(err, &network) && network.Timeout()) {
 				failures++

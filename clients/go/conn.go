@@ -32,7 +32,7 @@ type transaction struct {
 	ctx         context.Context // Set if BeginTx began it.
 	pending     string          // A BEGIN that will travel with the first statement.
 	bySavepoint bool            // SAVEPOINT began it, so a RELEASE may commit it.
-	hasWritten  bool            // Judged by the statements' first words. A SELECT can write too.
+	hasWritten  bool            // As the node has told. For release 0.3.0 it goes by the statements' first words.
 	isReadOnly  bool            // The server refuses its writes.
 	isPooled    bool            // It stays open while its connection is in the pool.
 	wasGivenUp  bool            // IsValid has rolled it back, which the program's next statement may still ask for.
@@ -101,16 +101,19 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	if !wasOpen {
 		c.tx = transaction{ctx: c.tx.ctx, bySavepoint: first == verbSavepoint}
 	}
-	hasOnlyRead := wasOpen && !c.tx.hasWritten && first == verbCommit
+	if first == verbCommit && c.stream.inTransaction && !c.tx.hasWritten && !c.stream.mayHaveTemp {
+		return c.commitReads(ctx, statements)
+	}
 	writes := false
 	for i := added; i < len(statements); i++ {
 		writes = writes || statements[i].verb != verbRead
 	}
-	c.tx.hasWritten = c.tx.hasWritten || writes
 	isInside := wasOpen || first.mayOpen()
 	mayCommit := (writes && !isInside) || last == verbCommit || (last == verbRelease && c.tx.bySavepoint)
 
-	answer, err := c.stream.send(ctx, request{statements: statements, wantsRows: wantsRows, mayCommit: mayCommit, hasOnlyRead: hasOnlyRead})
+	answer, err := c.stream.send(ctx, request{statements: statements, wantsRows: wantsRows, mayCommit: mayCommit})
+	// A response without a baton is a stored one, so its request has written.
+	c.tx.hasWritten = c.tx.hasWritten || (writes && !answer.tellsWriter) || (err == nil && (c.stream.usedWriter || answer.baton == ""))
 	for i := range answer.succeeded {
 		c.stream.remember(&statements[i], isInside)
 		c.tx.pending = ""
@@ -134,10 +137,26 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	if wasOpen {
 		c.noteFailure(err, answer.err != nil, first)
 	}
+	err = explainRefusal(err, statements)
 	if first == verbRollback && wasOpen && !c.inTransaction() {
 		return reply{succeeded: 1}, nil
 	}
 	return reply{}, err
+}
+
+// commitReads ends a transaction that has not used the writer. Its reads are from one snapshot and
+// valid without a commit, so no fault fails it. A stream with TEMP objects has no snapshot.
+func (c *conn) commitReads(ctx context.Context, commit []statement) (reply, error) {
+	answer, err := c.stream.send(ctx, request{statements: commit, isOneShot: true})
+	if err == nil && answer.err != nil {
+		err = answer.err
+	}
+	var failure *Error
+	if err != nil && !(errors.As(err, &failure) && failure.isFault()) {
+		return reply{}, err
+	}
+	c.rollBack()
+	return reply{succeeded: 1}, nil
 }
 
 // noteFailure decides whether an error has ended the transaction.
@@ -209,7 +228,7 @@ func (c *conn) QueryContext(ctx context.Context, text string, args []driver.Name
 	if err != nil {
 		return nil, err
 	}
-	return &rows{answer.last, c.stream.cluster.config.Location}, nil
+	return &rows{table: answer.last, location: c.stream.cluster.config.Location}, nil
 }
 
 // CheckNamedValue spares the most common types the reflection of the default converter.

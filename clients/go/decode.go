@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"strconv"
 )
 
@@ -17,7 +18,9 @@ type reply struct {
 	succeeded    int    // The number of statements that succeeded.
 	err          *Error // Of the statement after those.
 	isAutocommit bool
-	digest       uint64 // Of all results, if they leave a transaction open.
+	digest       uint64 // Of the statements' results, if they leave a transaction open.
+	// Whether a statement of the request, or of the open transaction, ran on the writer. Release 0.3.0 does not tell.
+	usedWriter, tellsWriter bool
 
 	last       table // The result of the last statement that succeeded.
 	changes    int64 // The rows that the last INSERT, UPDATE or DELETE changed. 0 if it failed.
@@ -29,6 +32,7 @@ type reply struct {
 
 type table struct {
 	names, types []string
+	parts        *spool         // The rows before those in `cells`, if there are many. The table's user closes it.
 	cells        []driver.Value // Row after row.
 }
 
@@ -37,9 +41,14 @@ type replyReader struct {
 	reply
 	statements    []statement
 	hasAutocommit bool
+	// The positions of the statements' outcome in the body, and of the last rows within that.
+	outcome, rows span
 }
 
-func decodeReply(body []byte, statements []statement) (reply, error) {
+type span struct{ start, end int }
+
+// decodeReply takes over the parts, which may be nil. They are void unless all statements succeeded.
+func decodeReply(body []byte, parts *spool, statements []statement) (reply, error) {
 	r := replyReader{jsonReader: jsonReader{data: body}, statements: statements}
 	for key := range r.members {
 		switch string(key) {
@@ -48,12 +57,11 @@ func decodeReply(body []byte, statements []statement) (reply, error) {
 				r.baton = string(r.text())
 			}
 		case "results":
-			start := r.at
 			for range r.elements {
-				r.readOutcome()
-			}
-			if !r.isAutocommit {
-				r.digest = digestOf(body[start:r.at])
+				start := r.at
+				if r.readOutcome(); r.outcome.end == 0 {
+					r.outcome = span{start, r.at}
+				}
 			}
 		default:
 			r.skip()
@@ -67,7 +75,63 @@ func decodeReply(body []byte, statements []statement) (reply, error) {
 	if r.reply.err != nil && r.reply.err.Is(ErrConstraint) {
 		r.noteChanges(0)
 	}
+	if r.last.parts = parts; r.reply.err != nil || r.jsonReader.err != nil {
+		r.last.parts = nil
+		parts.close()
+	}
+	if !r.isAutocommit && r.jsonReader.err == nil {
+		r.digest = r.hashOutcome()
+	}
 	return r.reply, r.jsonReader.err
+}
+
+// hashOutcome gives the same result whether or not the last rows came in parts.
+func (r *replyReader) hashOutcome() uint64 {
+	var digest *maphash.Hash
+	if r.last.parts != nil {
+		digest = &r.last.parts.digest
+	} else {
+		digest = new(maphash.Hash)
+		digest.SetSeed(digestSeed)
+	}
+	rest := r.outcome
+	if rest.start < r.rows.start && r.rows.end < rest.end {
+		hashRows(digest, r.data[r.rows.start:r.rows.end])
+		digest.Write(r.data[rest.start:r.rows.start])
+		rest.start = r.rows.end
+	}
+	digest.Write(r.data[rest.start:rest.end])
+	return digest.Sum64()
+}
+
+// hashRows adds the elements of a JSON array, each followed by a comma.
+func hashRows(digest *maphash.Hash, array []byte) {
+	if len(array) > len("[]") {
+		digest.Write(array[1 : len(array)-1])
+		digest.WriteByte(',')
+	}
+}
+
+// decodePart appends the cells of a part whose rows have this many columns.
+func decodePart(cells []driver.Value, part []byte, columns int) ([]driver.Value, error) {
+	r := replyReader{jsonReader: jsonReader{data: part}}
+	cells = r.readRows(cells)
+	if r.peek(); r.at != len(part) || columns == 0 || len(cells)%columns != 0 {
+		r.fail()
+	}
+	return cells, r.jsonReader.err
+}
+
+func (r *replyReader) readRows(cells []driver.Value) []driver.Value {
+	r.peek()
+	r.rows.start = r.at
+	for range r.elements {
+		for range r.elements {
+			cells = append(cells, r.readValue())
+		}
+	}
+	r.rows.end = r.at
+	return cells
 }
 
 // noteChanges takes the count of the statement after those that have succeeded.
@@ -97,6 +161,8 @@ func (r *replyReader) readResponse() {
 			r.readResult(true)
 		case "is_autocommit":
 			r.isAutocommit, r.hasAutocommit = string(r.literal()) == "true", true
+		case "used_writer":
+			r.usedWriter, r.tellsWriter = string(r.literal()) != "false", true
 		default:
 			r.skip()
 		}
@@ -118,11 +184,7 @@ func (r *replyReader) readResult(mayBeBatch bool) {
 		case name == "cols":
 			r.readColumns(&result)
 		case name == "rows":
-			for range r.elements {
-				for range r.elements {
-					result.cells = append(result.cells, r.readValue())
-				}
-			}
+			result.cells = r.readRows(result.cells)
 		case name == "affected_row_count":
 			changes = r.integer(r.literal())
 		case name == "last_insert_rowid":
@@ -188,13 +250,15 @@ func (r *replyReader) integer(digits []byte) int64 {
 }
 
 func (r *replyReader) readValue() driver.Value {
-	var kind, content []byte
+	var kind, content, encoded []byte
 	for key := range r.members {
 		switch string(key) {
 		case "type":
 			kind = r.text()
-		case "value", "base64":
+		case "value":
 			content = r.scalar()
+		case "base64":
+			encoded = r.scalar()
 		default:
 			r.skip()
 		}
@@ -205,19 +269,31 @@ func (r *replyReader) readValue() driver.Value {
 	case "integer":
 		return r.integer(content)
 	case "text":
+		if encoded != nil { // The text is not valid UTF-8.
+			content = r.decodeBase64(encoded)
+		}
 		return string(content)
 	case "float": // Infinity is written as a number that is out of range.
 		if value, err := strconv.ParseFloat(string(content), 64); err == nil || errors.Is(err, strconv.ErrRange) {
 			return value
 		}
 	case "blob":
-		if value, err := base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(content, "=")); err == nil {
-			return value
-		}
+		return r.decodeBase64(encoded)
 	}
 	r.fail()
 	return nil
 }
+
+func (r *replyReader) decodeBase64(encoded []byte) []byte {
+	value, err := base64.RawStdEncoding.AppendDecode([]byte{}, bytes.TrimRight(encoded, "="))
+	if err != nil {
+		r.fail()
+	}
+	return value
+}
+
+// isFailure reports that a body is the error of a whole request. After parts, its status is 200.
+func isFailure(body []byte) bool { return readError(&jsonReader{data: body}).Code != "" }
 
 func readError(r *jsonReader) *Error {
 	failure := new(Error)

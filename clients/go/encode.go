@@ -8,6 +8,7 @@ import (
 	"math"
 	"strconv"
 	"time"
+	"unicode/utf8"
 )
 
 // appendBaton begins a body. The result of appendRequests completes it.
@@ -60,6 +61,9 @@ func appendValue(out []byte, value driver.Value) []byte {
 	case int64:
 		return append(strconv.AppendInt(append(out, `{"type":"integer","value":"`...), value, 10), `"}`...)
 	case string:
+		if !utf8.ValidString(value) {
+			return append(base64.RawStdEncoding.AppendEncode(append(out, `{"type":"text","base64":"`...), []byte(value)), `"}`...)
+		}
 		return append(appendString(append(out, `{"type":"text","value":`...), value), '}')
 	case bool:
 		if value {

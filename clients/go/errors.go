@@ -27,26 +27,24 @@ var (
 )
 
 const (
-	codeAborted     = "TRANSACTION_ABORTED"
-	codeBatonReused = "BATON_REUSED"
-	codeBusy        = "SQLITE_BUSY"
-	codeChangesLost = "CHANGES_LOST"
-	codeConflict    = "SQLITE_BUSY_SNAPSHOT"
-	codeExpired     = "STREAM_EXPIRED"
-	codeInvalid     = "INVALID_REQUEST"
-	codePartly      = "PARTLY_EXECUTED"
-	codeTimeout     = "TRANSACTION_TIMEOUT"
-	codeTooLarge    = "REQUEST_TOO_LARGE"
-	codeNoAccess    = "UNAUTHORIZED"
-	codeUnavailable = "UNAVAILABLE"
-	codeUnknown     = "OUTCOME_UNKNOWN"
+	codeAborted      = "TRANSACTION_ABORTED"
+	codeBatonReused  = "BATON_REUSED"
+	codeBusy         = "SQLITE_BUSY"
+	codeChangesLost  = "CHANGES_LOST"
+	codeConflict     = "SQLITE_BUSY_SNAPSHOT"
+	codeExpired      = "STREAM_EXPIRED"
+	codeInvalid      = "INVALID_REQUEST"
+	codePartly       = "PARTLY_EXECUTED"
+	codeTimeout      = "TRANSACTION_TIMEOUT"
+	codeTooLarge     = "REQUEST_TOO_LARGE"
+	codeNoAccess     = "UNAUTHORIZED"
+	codeUnavailable  = "UNAVAILABLE"
+	codeUnknown      = "OUTCOME_UNKNOWN"
+	codeWrongCluster = "WRONG_CLUSTER"
 )
 
-// Parts of the server's messages, for causes that have no code of their own.
-const (
-	lostStream = "the stream was lost"
-	byOperator = "by an operator"
-)
+// byOperator is a part of the server's message for a cancellation, which has no code of its own.
+const byOperator = "by an operator"
 
 // inOwnTerms replaces the server's words for Hrana clients with those of database/sql.
 var inOwnTerms = strings.NewReplacer(
@@ -64,8 +62,10 @@ type Error struct {
 	// Message is SQLite's own text if the statement failed in SQLite.
 	Message string
 
-	cause    error
-	isUnsent bool // The request has not been executed by any node.
+	cause        error
+	isUnsent     bool // The request has not been executed by any node.
+	isFinal      bool // The request must not be sent again.
+	isStreamLost bool // The node has said that the stream was lost with its owner.
 }
 
 func newError(code, format string, arguments ...any) *Error {
@@ -81,7 +81,7 @@ func (e *Error) Unwrap() error { return e.cause }
 func (e *Error) Is(target error) bool {
 	switch target {
 	case ErrRetryable:
-		return e.isRollback() || e.isOverload() || e.Code == codeExpired
+		return e.isRollback() || e.isOverload() || e.Code == codeExpired || e.Code == codeWrongCluster
 	case ErrOutcomeUnknown:
 		return e.Code == codeUnknown
 	case ErrChangesLost:
@@ -118,16 +118,11 @@ func (e *Error) isDeliberate() bool {
 	return e.Code == codeTimeout
 }
 
-func (e *Error) isCancelled() bool { return strings.Contains(e.Message, byOperator) }
-
-// isLoss reports that a stream is gone, and that neither an operator nor a limit has
-// ended it.
+// isLoss reports that a stream is gone, and that neither an operator nor a limit has ended it. The
+// message can only prevent a repeat.
 func (e *Error) isLoss() bool {
-	if e.isCancelled() || strings.Contains(e.Message, "was idle for") {
-		return false
-	}
-	return e.Code == codeExpired || e.Code == codeBatonReused ||
-		((e.Code == codeAborted || e.Code == codeUnknown) && strings.HasPrefix(e.Message, lostStream))
+	return (e.isStreamLost || e.Code == codeExpired || e.Code == codeBatonReused) &&
+		!strings.Contains(e.Message, byOperator) && !strings.Contains(e.Message, "was idle for")
 }
 
 // keepsBaton reports that the server refused the request before it looked at the stream.
@@ -151,6 +146,18 @@ func (e *Error) withoutEffect() *Error {
 	}
 	restated := newError(codeAborted, "%s; the transaction had no effect, so run it again (%s)", reason, codeAborted)
 	restated.cause = e.cause
+	return restated
+}
+
+// ofUnansweredRead restates the failure of a statement that begins like a read, and may have run. It
+// stays retryable, although a function that it calls could have written.
+func (e *Error) ofUnansweredRead() *Error {
+	reason, _, _ := strings.Cut(inOwnTerms.Replace(e.Message), "; ")
+	if e.Code == codeWrongCluster {
+		reason = e.Message
+	}
+	restated := e.withoutEffect()
+	restated.Message = reason + "; the statement may have run, so run it again unless it calls a function that writes"
 	return restated
 }
 

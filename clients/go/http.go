@@ -14,12 +14,11 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"time"
 )
 
 const (
 	headerLinesMax   = 256
-	responseBytesMax = 1 << 30 // The server's own limit is far lower.
+	responseBytesMax = 1 << 30 // Of a response, or of one of its parts.
 	keptBufferBytes  = 64 << 10
 )
 
@@ -29,17 +28,22 @@ type httpConn struct {
 	writer  io.Writer
 	reader  *bufio.Reader
 	out, in []byte
+
+	nodeToken    string // Names the node at the other end, if its last response did.
+	knownGivenUp *string
 }
 
-// dial connects to the node. With checksHealth, a wait ends when the node stops responding.
-func (n *node) dial(ctx context.Context, checksHealth bool) (*httpConn, error) {
+// call is the head of a request. Empty headers are left out.
+type call struct{ target, key, clusterID, nodeToken string }
+
+func (n *node) dial(ctx context.Context) (*httpConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
 	defer cancel()
 	raw, err := new(net.Dialer).DialContext(ctx, "tcp", n.address)
 	if err != nil {
 		return nil, err
 	}
-	h := &httpConn{node: n, socket: &socket{Conn: raw, isAlive: n.isAlive}}
+	h := &httpConn{node: n, socket: &socket{Conn: raw}}
 	var transport net.Conn = h.socket
 	if n.tls != nil {
 		secure := tls.Client(h.socket, n.tls)
@@ -50,17 +54,21 @@ func (n *node) dial(ctx context.Context, checksHealth bool) (*httpConn, error) {
 		transport = secure
 	}
 	h.writer, h.reader = transport, bufio.NewReaderSize(transport, 8<<10)
-	if checksHealth {
-		raw.SetDeadline(time.Now().Add(healthCheckAfter))
-	}
 	return h, nil
 }
 
 // response is the head of a response. Reading it yields the body.
 type response struct {
-	status    int
-	clusterID string
-	closes    bool // The connection cannot be used again.
+	status int
+	closes bool // The connection cannot be used again.
+
+	clusterID, nodeToken string
+	isUnreachable        bool // Said of the node that a health check has named.
+	isStreamLost         bool
+
+	// These are set by exchange. The body is valid until its next call, and follows the parts.
+	body  []byte
+	parts *spool
 
 	reader    *bufio.Reader
 	isChunked bool
@@ -68,20 +76,47 @@ type response struct {
 	left      int64 // Bytes of the body or of the current chunk; -1 if the body ends with the connection.
 }
 
-// exchange sends a GET, or a POST if there are parts of a body. The returned body is valid until
-// the next call. The connection is closed after an error, and if isReusable is false.
-func (h *httpConn) exchange(ctx context.Context, target, key string, parts ...[]byte) (status int, body []byte, isReusable bool, err error) {
+// exchange sends a GET, or a POST if there are pieces of a body. The connection is closed after an
+// error, and if the response's field `closes` is set.
+func (h *httpConn) exchange(ctx context.Context, c call, pieces ...[]byte) (response, error) {
 	stop := h.socket.watch(ctx)
-	head, err := h.send(target, key, parts...)
+	head, err := h.send(c, pieces...)
 	if err == nil {
-		body, err = head.readAll(h.in[:0])
-		h.in = keepIfSmall(body)
+		h.nodeToken = head.nodeToken
+		err = h.readBody(&head, len(pieces) > 0)
 	}
-	isReusable = stop() && err == nil && !head.closes && h.reader.Buffered() == 0
-	if !isReusable {
+	if head.closes = !stop() || err != nil || head.closes || h.reader.Buffered() > 0; head.closes {
 		h.socket.abort()
 	}
-	return head.status, body, isReusable, err
+	if err != nil {
+		return response{closes: true}, err
+	}
+	return head, nil
+}
+
+// readBody recognizes parts by their first byte, which no proxy changes.
+func (h *httpConn) readBody(head *response, mayHaveParts bool) error {
+	body := slices.Grow(h.in[:0], 512)
+	count, err := head.Read(body[:1])
+	switch body = body[:count]; {
+	case err == io.EOF:
+		return nil
+	case err != nil:
+	case mayHaveParts && head.status == 200 && string(body) == "[":
+		rest := *head // Only this copy moves to the heap.
+		head.parts, head.body, err = drainParts(io.MultiReader(bytes.NewReader(body), &rest))
+	default:
+		head.body, err = head.readAll(body)
+		h.in = keepIfSmall(head.body)
+	}
+	return err
+}
+
+func appendHeader(out []byte, start, value string) []byte {
+	if value == "" {
+		return out
+	}
+	return append(append(out, start...), value...)
 }
 
 func keepIfSmall(buffer []byte) []byte {
@@ -91,22 +126,22 @@ func keepIfSmall(buffer []byte) []byte {
 	return buffer
 }
 
-func (h *httpConn) send(target, key string, parts ...[]byte) (response, error) {
+func (h *httpConn) send(c call, pieces ...[]byte) (response, error) {
 	method, length := "GET ", 0
-	for _, part := range parts {
-		method, length = "POST ", length+len(part)
+	for _, piece := range pieces {
+		method, length = "POST ", length+len(piece)
 	}
-	out := append(append(append(h.out[:0], method...), target...), h.node.headers...)
-	if key != "" {
-		out = append(append(out, "\r\nIdempotency-Key: "...), key...)
-	}
-	if len(parts) > 0 {
+	out := append(append(append(h.out[:0], method...), c.target...), h.node.headers...)
+	out = appendHeader(out, "\r\nIdempotency-Key: ", c.key)
+	out = appendHeader(out, "\r\nX-Lockstep-Cluster-Id: ", c.clusterID)
+	out = appendHeader(out, "\r\nX-Lockstep-Node: ", c.nodeToken)
+	if len(pieces) > 0 {
 		out = append(out, "\r\nContent-Type: application/json\r\nContent-Length: "...)
 		out = strconv.AppendInt(out, int64(length), 10)
 	}
 	out = append(out, "\r\n\r\n"...)
-	for _, part := range parts {
-		out = append(out, part...)
+	for _, piece := range pieces {
+		out = append(out, piece...)
 	}
 	h.out = keepIfSmall(out)
 	_, writeErr := h.writer.Write(out)
@@ -187,6 +222,12 @@ func (r *response) addHeader(line []byte) bool {
 		r.closes = r.closes || isToken(value, "close")
 	case isToken(name, "X-Lockstep-Cluster-Id"):
 		r.clusterID = string(value)
+	case isToken(name, "X-Lockstep-Node"):
+		r.nodeToken = string(value)
+	case isToken(name, "X-Lockstep-Node-Reachable"):
+		r.isUnreachable = isToken(value, "false")
+	case isToken(name, "X-Lockstep-Stream"):
+		r.isStreamLost = isToken(value, "lost")
 	}
 	return ok
 }

@@ -50,18 +50,45 @@ const sampleReply = `{"results":[{"response":{"result":{"step_errors":[null,{"co
 var sampleStatements = []statement{{countsRows: true}, {}, {}}
 
 func TestReplyIsReadInAnyOrder(t *testing.T) {
-	r, err := decodeReply([]byte(sampleReply), sampleStatements)
+	r, err := decodeReply([]byte(sampleReply), nil, sampleStatements)
 	got := fmt.Sprintln(r.baton, r.succeeded, r.err, r.isAutocommit, r.last.cells, r.changes, r.rowid, err)
 	if got != "b 1 m true [é😀 [0 255]] 2 7 <nil>\n" {
 		t.Errorf("got %s", got)
 	}
 	for length := range len(sampleReply) {
-		if _, err := decodeReply([]byte(sampleReply[:length]), sampleStatements); err == nil {
+		if _, err := decodeReply([]byte(sampleReply[:length]), nil, sampleStatements); err == nil {
 			t.Errorf("accepted the first %d bytes", length)
 		}
 	}
-	if _, err := decodeReply([]byte(`{"results":[{"response":{"is_autocommit":true}}]}`), sampleStatements[:1]); err == nil {
+	if _, err := decodeReply([]byte(`{"results":[{"response":{"is_autocommit":true}}]}`), nil, sampleStatements[:1]); err == nil {
 		t.Error("accepted a reply without the statement's result")
+	}
+}
+
+// A repeat may reach a node that cuts the parts elsewhere, sends none, or does not tell used_writer.
+func TestDigestIgnoresHowRowsAreSent(t *testing.T) {
+	row := func(n int) string { return fmt.Sprintf(`[{"type":"integer","value":"%d"}]`, n) }
+	digest := func(lines, rows, told string) uint64 {
+		parts, last, err := drainParts(strings.NewReader(lines + `{"baton":"b","results":[{"response":{"result":{"cols":[{"name":"n"}],` +
+			`"rows":[` + rows + `]}}},{"response":{"is_autocommit":false` + told + `}}]}`))
+		if lines == "" {
+			parts = nil
+		}
+		r, decodeErr := decodeReply(last, parts, sampleStatements[:1])
+		if err != nil || decodeErr != nil {
+			t.Fatal(err, decodeErr)
+		}
+		return r.digest
+	}
+	whole, both := digest("", row(1)+","+row(2), ""), "["+row(1)+","+row(2)+"]\n"
+	if digest(both, "", "") != whole || digest("["+row(1)+"]\n", row(2), `,"used_writer":false`) != whole {
+		t.Error("the same rows have different digests")
+	}
+	if digest("["+row(3)+"]\n", row(2), "") == whole || digest(both, row(2), "") == whole {
+		t.Error("different rows have the same digest")
+	}
+	if _, _, err := drainParts(strings.NewReader(both)); err == nil {
+		t.Error("accepted parts without a last line")
 	}
 }
 
@@ -69,7 +96,7 @@ func TestReplyIsReadInAnyOrder(t *testing.T) {
 func FuzzDecodeReply(f *testing.F) {
 	f.Add([]byte(sampleReply))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if r, err := decodeReply(body, sampleStatements); err == nil {
+		if r, err := decodeReply(body, nil, sampleStatements); err == nil {
 			result := rows{table: r.last}
 			for result.Next(r.last.cells) == nil {
 			}

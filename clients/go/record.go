@@ -25,8 +25,6 @@ const (
 
 var digestSeed = maphash.MakeSeed()
 
-func digestOf(results []byte) uint64 { return maphash.Bytes(digestSeed, results) }
-
 type record struct {
 	isComplete bool // It has all that the open transaction has done and seen.
 	// The stream before the transaction. Such a baton works on every node, and holds the PRAGMAs and
@@ -107,11 +105,12 @@ func (s *stream) repeat(ctx context.Context) (err error) {
 func (s *stream) sendRecord(ctx context.Context) (isLost bool, err error) {
 	start := 0
 	for i, each := range s.recorded.requests {
-		d := delivery{request: request{statements: make([]statement, each.statements)}, continues: i > 0, staysOnNode: i > 0}
+		d := delivery{request: request{statements: make([]statement, each.statements)}, continues: i > 0, staysOnNode: i > 0, isRepeat: true}
 		if d.body, start = s.recorded.bodies[start:each.end], each.end; i == 0 {
 			d.statements[0].verb = verbBegin
 		}
 		answer, err := s.deliver(ctx, &d)
+		answer.last.parts.close()
 		s.closeStray(ctx, &d)
 		switch {
 		case err != nil:

@@ -26,24 +26,58 @@ const unixSecondsMax = 1e12
 type rows struct {
 	table
 	location *time.Location
+	current  []driver.Value // The cells that Next returns first.
+	buffer   []driver.Value // Holds the cells of one part.
 }
 
 func (r *rows) Columns() []string { return r.names }
-func (r *rows) Close() error      { return nil }
 
-func (r *rows) Next(row []driver.Value) error {
-	if len(r.cells) == 0 {
+func (r *rows) Close() error {
+	r.parts.close()
+	r.parts = nil
+	return nil
+}
+
+// refill takes the cells of the next part, and after the last part those of the response itself.
+func (r *rows) refill() error {
+	for r.parts != nil && len(r.current) == 0 {
+		part, err := r.parts.next()
+		if err == io.EOF {
+			r.Close()
+			break
+		}
+		if err == nil {
+			r.buffer, err = decodePart(r.buffer[:0], part, len(r.types))
+		}
+		if err != nil {
+			return err
+		}
+		r.current = r.buffer
+	}
+	if len(r.current) == 0 {
+		r.current, r.cells = r.cells, nil
+	}
+	if len(r.current) == 0 {
 		return io.EOF
 	}
+	return nil
+}
+
+func (r *rows) Next(row []driver.Value) error {
+	if len(r.current) == 0 {
+		if err := r.refill(); err != nil {
+			return err
+		}
+	}
 	for i, declared := range r.types {
-		row[i] = r.cells[i]
+		row[i] = r.current[i]
 		if number, ok := row[i].(int64); ok && sqltext.SameName(declared, "boolean") {
 			row[i] = number > 0
 		} else if isTimeType(declared) {
 			row[i] = r.asTime(row[i])
 		}
 	}
-	r.cells = r.cells[len(r.types):]
+	r.current = r.current[len(r.types):]
 	return nil
 }
 

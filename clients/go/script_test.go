@@ -25,6 +25,30 @@ func serveOnlyInserts(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// The second statement fails with an unknown outcome at first. Under a new key it could run twice.
+func TestScriptWithAnUnknownOutcomeKeepsItsKey(t *testing.T) {
+	var keys []string
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if key := r.Header.Get("Idempotency-Key"); key != "" {
+			if keys = append(keys, key); len(keys) == 1 {
+				io.WriteString(w, `{"baton":"b","results":[{"response":{"result":{"step_results":[{"cols":[],"rows":[]},null],
+					"step_errors":[null,{"code":"OUTCOME_UNKNOWN","message":"no leader"}]}}},{"response":{"is_autocommit":true}}]}`)
+				return
+			}
+		}
+		serveOnlyInserts(w, r)
+	}))
+	db, err := sql.Open("lockstep", server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = db.Exec("SELECT 1; INSERT INTO t VALUES(1)")
+	db.Close()
+	if server.Close(); err != nil || len(keys) != 2 || keys[0] != keys[1] {
+		t.Errorf("got the keys %q and the error %v", keys, err)
+	}
+}
+
 func TestScriptThatHasCommittedIsNotRetryable(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(serveOnlyInserts))
 	defer server.Close()

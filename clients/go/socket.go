@@ -20,8 +20,8 @@ var errSilent = errors.New("the node responds neither to the request nor to a he
 // renewed only when it expires, so an ordinary request touches no timer.
 type socket struct {
 	net.Conn
-	ctx     context.Context
-	isAlive func(context.Context) bool // Called only if a deadline has been set.
+	ctx         context.Context
+	checkHealth func(context.Context) health // Called only if a deadline has been set.
 }
 
 func (s *socket) Read(buffer []byte) (int, error) {
@@ -56,6 +56,7 @@ func (s *socket) Write(buffer []byte) (written int, err error) {
 
 type silence struct {
 	since       time.Time
+	lastResult  health
 	failedCheck bool
 }
 
@@ -65,7 +66,9 @@ func (s *socket) keepWaiting(wait *silence) error {
 	}
 	left := healthCheckAfter - time.Since(wait.since)
 	if left <= 0 {
-		wait.failedCheck = !s.isAlive(s.ctx)
+		result := s.checkHealth(s.ctx)
+		wait.failedCheck = result == notReached || (result == unheardOf && wait.lastResult == unheardOf)
+		wait.lastResult = result
 		wait.since, left = time.Now(), healthCheckAfter
 	}
 	if wait.failedCheck {

@@ -205,13 +205,26 @@ func checkDollarOrder(statements []statement) error {
 	return nil
 }
 
+// explainRefusal adds the likely cause if a node has refused a request with text that is not UTF-8.
+func explainRefusal(err error, statements []statement) error {
+	failure, ok := err.(*Error)
+	if !ok || failure.Code != codeInvalid {
+		return err
+	}
+	for i := range statements {
+		for _, arg := range statements[i].args {
+			if text, ok := arg.Value.(string); ok && !utf8.ValidString(text) {
+				return newError(codeInvalid, "argument %d is a string that is not valid UTF-8, which a node of release 0.3.0 refuses; "+
+					"upgrade the cluster, or pass it as []byte: %v", arg.Ordinal, err)
+			}
+		}
+	}
+	return err
+}
+
 func checkValue(arg driver.NamedValue) error {
 	switch value := arg.Value.(type) {
-	case nil, int64, float64, bool, []byte, time.Time:
-	case string:
-		if !utf8.ValidString(value) {
-			return newError(codeInvalid, "argument %d is a string that is not valid UTF-8; pass it as []byte", arg.Ordinal)
-		}
+	case nil, int64, float64, bool, string, []byte, time.Time:
 	default:
 		return newError(codeInvalid, "argument %d has the type %T, which the driver cannot store", arg.Ordinal, value)
 	}

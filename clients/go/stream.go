@@ -2,7 +2,7 @@
 //
 // Sending a request again is safe in each of these cases:
 //   - It has an idempotency key, so it commits at most once.
-//   - It begins a transaction, or only reads, so it commits nothing.
+//   - It begins a transaction, so it commits nothing.
 //   - It continues a transaction. Its baton then works only once, and a second use rolls the
 //     transaction back, which also frees the writer.
 
@@ -18,11 +18,10 @@ import (
 )
 
 type request struct {
-	statements  []statement
-	wantsRows   bool // Those of the last statement.
-	mayCommit   bool
-	hasOnlyRead bool // It commits a transaction whose statements all look like reads.
-	isOneShot   bool // It is not worth repeating.
+	statements []statement
+	wantsRows  bool // Those of the last statement.
+	mayCommit  bool // Outside a transaction this goes by first words, and only decides the kind of error.
+	isOneShot  bool // It is not worth repeating.
 }
 
 func (r *request) mayOpen() bool { return len(r.statements) > 0 && r.statements[0].verb.mayOpen() }
@@ -33,7 +32,9 @@ type stream struct {
 	choice  *choice   // Where the last request went.
 
 	baton         string // Empty if a new stream has to be opened.
+	clusterID     string // Of the cluster that the baton is from, if that has told it.
 	inTransaction bool
+	usedWriter    bool      // A node has said so of the open transaction, or else of the last request.
 	mayHaveTemp   bool      // The server may keep TEMP objects for the stream.
 	settings      []setting // Applied to every new stream.
 	recorded      record
@@ -54,6 +55,8 @@ type delivery struct {
 	key              string
 	body             []byte
 	continues        bool // The request belongs to a transaction that an earlier request began.
+	isRepeat         bool // It is from the record of a transaction whose stream was lost.
+	mayHaveRun       bool // An attempt has had no definite response.
 	mayHaveCommitted bool
 	staysOnNode      bool
 	baton            string // That of the last attempt.
@@ -68,9 +71,8 @@ func (s *stream) newDelivery(ctx context.Context, r request) (d delivery, err er
 		return d, err
 	}
 	d = delivery{request: r, continues: s.inTransaction, staysOnNode: s.inTransaction}
-	// A SELECT can write, so it has a key too. The server stores a key only with a write, except on a
-	// stream with TEMP objects, where it would store the rows of every read.
-	if r.mayCommit || (len(r.statements) > 0 && !d.continues && !r.mayOpen() && !s.mayHaveTemp) {
+	// A SELECT can write, so it has a key too. The server stores a key only if the request used the writer.
+	if r.mayCommit || (len(r.statements) > 0 && !d.continues && !r.mayOpen()) {
 		d.key, err = newKey()
 	}
 	d.body = appendRequests(s.body[:0], r.statements, r.wantsRows)
@@ -108,13 +110,15 @@ func (s *stream) settle(d *delivery, answer *reply) bool {
 		return false // Only the old baton makes the server look the key up and fence the stream.
 	}
 	s.baton, s.inTransaction = answer.baton, !answer.isAutocommit
+	s.usedWriter = answer.usedWriter || (s.usedWriter && d.continues)
 	switch {
 	case !isFault:
 	case d.continues:
-		// The server also ends reads that take too long. Their Commit succeeds if they are still valid.
-		d.isLost = (!d.mayCommit && failure.isLoss()) || (d.hasOnlyRead && failure.isRollback() && !failure.isCancelled())
+		d.isLost = !d.mayCommit && failure.isLoss()
 		answer.err = failure.withoutEffect()
-	case !d.mayOpen() && answer.succeeded > 0:
+	// The remaining statements get a new key, so no attempt with this key may still run them. A
+	// response without a baton is the stored one.
+	case !d.mayOpen() && answer.succeeded > 0 && failure.Code != codeUnknown && (!d.mayHaveRun || answer.baton == ""):
 		answer.err = nil
 	default:
 		if s.inTransaction {
@@ -131,7 +135,8 @@ func (s *stream) useUpKey(ctx context.Context, key string) *Error {
 	if s.inTransaction {
 		s.abandon(true)
 	}
-	d := delivery{request: request{statements: []statement{{sql: "BEGIN IMMEDIATE"}, {sql: "COMMIT"}}}, key: key, staysOnNode: true}
+	d := delivery{request: request{statements: []statement{{sql: "BEGIN IMMEDIATE"}, {sql: "COMMIT"}}}, key: key,
+		staysOnNode: true, mayHaveCommitted: true}
 	d.body = appendRequests(nil, d.statements, false)
 	answer, failure := s.attempt(ctx, &d)
 	if failure == nil {
@@ -150,14 +155,14 @@ func (s *stream) useUpKey(ctx context.Context, key string) *Error {
 func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	// A node that passes a request on to the stream's owner may be unable to look up its key.
 	isPassedOn := d.continues || s.mayHaveTemp
-	if d.mayCommit && !failure.isUnsent && (failure.Code == codeUnknown || (failure.isOverload() && isPassedOn)) {
-		d.mayHaveCommitted = true
+	if !failure.isUnsent && (failure.Code == codeUnknown || (failure.isOverload() && isPassedOn)) {
+		d.mayHaveRun, d.mayHaveCommitted = true, d.mayCommit
 	}
 	// A silent node may come back, and continue a transaction that holds the writer. So its stream is
 	// closed, which gives up the transaction unless it is committing.
 	isSilent := errors.Is(failure, errSilent)
 	switch {
-	case !failure.isFault() || d.isOneShot, isSilent && d.continues && !d.mayCommit:
+	case !failure.isFault() || failure.isFinal || d.isOneShot, isSilent && d.continues && !d.mayCommit:
 		return false
 	case s.ownerIsDown(d, failure):
 		return false
@@ -217,6 +222,8 @@ func (s *stream) giveUp(ctx context.Context, d *delivery, failure *Error) error 
 		return last
 	case !s.cluster.hasResponded.Load() && failure.Code == codeUnknown && failure.cause != nil:
 		return neverResponded(failure)
+	case d.mayHaveRun && d.key != "" && !d.mayCommit && failure.isFault():
+		return failure.ofUnansweredRead()
 	}
 	return failure.withoutEffect()
 }
@@ -251,6 +258,19 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 			target = leaderOnlyPath // This notices a new leader without an extra request.
 		}
 	}
+	if id := s.cluster.clusterID(); id != s.clusterID {
+		if s.clusterID != "" && (d.continues || d.isRepeat || d.mayHaveCommitted) {
+			return reply{}, clusterReplaced(s.clusterID, id)
+		}
+		if s.clusterID != "" {
+			s.abandon(false)
+		}
+		s.clusterID = id
+	}
+	// Opening a stream is quick, unless an earlier attempt has shown otherwise.
+	if failure := s.connect(ctx, s.baton != "" || d.failures > 0); failure != nil {
+		return reply{}, failure
+	}
 	if s.baton == "" {
 		pragmas := make([]statement, len(s.settings))
 		for i, each := range s.settings {
@@ -272,38 +292,75 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 	return s.post(ctx, target, d.key, d.body, d.statements)
 }
 
-func (s *stream) post(ctx context.Context, target, key string, requests []byte, statements []statement) (reply, *Error) {
-	node := s.choice.node
-	if s.http == nil || s.http.node != node {
+// connect makes sure that there is a connection to the chosen node.
+func (s *stream) connect(ctx context.Context, mayBeSlow bool) (failure *Error) {
+	if s.http == nil || s.http.node != s.choice.node || s.http.isStale() {
 		s.disconnect()
-		var err error
-		if s.http, err = node.dial(ctx, true); err != nil {
-			return reply{}, networkError(node.address, err, true)
-		}
+		s.http, failure = s.choice.node.connect(ctx, mayBeSlow)
 	}
+	return failure
+}
+
+func (s *stream) post(ctx context.Context, target, key string, requests []byte, statements []statement) (reply, *Error) {
+	if failure := s.connect(ctx, true); failure != nil {
+		return reply{}, failure
+	}
+	h, address := s.http, s.choice.node.address
 	s.head = appendBaton(s.head[:0], s.baton)
-	status, body, isReusable, err := s.http.exchange(ctx, target, key, s.head, requests)
-	if !isReusable {
+	head, err := h.exchange(ctx, call{target: target, key: key, clusterID: s.clusterID}, s.head, requests)
+	if head.closes {
 		s.http = nil
 	}
+	if failure, ok := err.(*Error); ok {
+		return reply{}, failure
+	}
 	if err != nil {
-		return reply{}, networkError(node.address, err, false)
+		if token := h.nodeToken; token != "" && errors.Is(err, errSilent) && ctx.Err() == nil {
+			h.node.givenUp.Store(&token)
+		}
+		return reply{}, networkError(address, err, false)
 	}
 	if !s.cluster.hasResponded.Load() {
 		s.cluster.hasResponded.Store(true)
 	}
-	if status == 301 && target == leaderOnlyPath {
-		return reply{}, &Error{Code: codeUnavailable, Message: node.address + " is no longer the leader", isUnsent: true}
+	if failure := s.refusal(ctx, target, &head); failure != nil {
+		head.parts.close()
+		return reply{}, failure
 	}
-	if status != 200 {
-		return reply{}, decodeFailure(node.address, status, body)
-	}
-	answer, err := decodeReply(body, statements)
+	answer, err := decodeReply(head.body, head.parts, statements)
 	if err != nil {
 		s.disconnect()
-		return reply{}, networkError(node.address, err, false)
+		return reply{}, networkError(address, err, false)
+	}
+	if answer.err != nil {
+		answer.err.isStreamLost = head.isStreamLost
 	}
 	return answer, nil
+}
+
+// refusal returns the failure of a whole request, if the response reports one or is from the wrong cluster.
+func (s *stream) refusal(ctx context.Context, target string, head *response) *Error {
+	address := s.choice.node.address
+	if head.status == 301 && target == leaderOnlyPath {
+		return &Error{Code: codeUnavailable, Message: address + " is no longer the leader", isUnsent: true}
+	}
+	if head.status != 200 || (head.parts != nil && isFailure(head.body)) {
+		failure := decodeFailure(address, head.status, head.body)
+		if failure.Code == codeWrongCluster {
+			s.disconnect() // A load balancer may give the next connection to another node.
+			return s.cluster.meetStranger(ctx, address, s.clusterID, head.clusterID)
+		}
+		return failure
+	}
+	if s.clusterID == "" {
+		failure := s.cluster.admit(address, head.clusterID)
+		if failure != nil && s.baton == "" { // The request has only opened a stream.
+			s.disconnect()
+			return failure
+		}
+		s.clusterID = head.clusterID
+	}
+	return nil
 }
 
 // remember records what a statement that succeeded has added to the stream.

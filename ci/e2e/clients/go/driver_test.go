@@ -21,7 +21,8 @@ func TestSimValuesKeepTheirTypes(t *testing.T) {
 	run(t, db, "CREATE TABLE any_values(v)")
 	for _, value := range []any{
 		nil, int64(math.MinInt64), int64(math.MaxInt64), 1.0, 0.1, math.Copysign(0, -1), math.Inf(1), math.Inf(-1),
-		5e-324, math.MaxFloat64, "", "a\x00\"\\\n\u2028é😀", "x'00'", []byte{}, []byte{0, 255}, strings.Repeat("long", 50000),
+		5e-324, math.MaxFloat64, "", "a\x00\"\\\n\u2028é😀", "x'00'", "M\xfcller", "\xed\xa0\x80", "\ufffd",
+		[]byte{}, []byte{0, 255}, strings.Repeat("long", 50000),
 	} {
 		var got any
 		id := must(run(t, db, "INSERT INTO any_values VALUES(?)", value).LastInsertId())
@@ -31,7 +32,7 @@ func TestSimValuesKeepTheirTypes(t *testing.T) {
 		}
 	}
 	expect(t, db, "SELECT typeof(?), typeof(?), ?, ?", "null|null|1|7", math.NaN(), []byte(nil), true, uint8(7))
-	says(t, errorOf(db.Exec("SELECT ?", "\xff")), "pass it as []byte")
+	expect(t, db, "SELECT typeof(?1), hex(?1), CAST(x'4dfc' AS TEXT)", "text|FF00FE|M\xfc", "\xff\x00\xfe")
 	says(t, errorOf(db.Exec("S\x00E\x00")), "UTF-16")
 }
 

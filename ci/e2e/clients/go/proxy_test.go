@@ -8,6 +8,7 @@ import (
 	"database/sql"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -25,6 +26,7 @@ const (
 	none fault = iota
 	loseRequest
 	loseResponse
+	cutResponse  // The connection breaks after 500 KB of the response.
 	holdResponse // Until the client disconnects.
 	goSilent     // The request is executed, and then its node responds to nothing until `silent` is cleared.
 	delayRequest // The connection breaks, and the request arrives when `late` is called.
@@ -119,7 +121,12 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 			panic(http.ErrAbortHandler)
 		case badGateway:
 			http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway)
+		case cutResponse:
+			io.CopyN(w, response.Body, 500_000)
+			panic(http.ErrAbortHandler)
 		default:
+			maps.Copy(w.Header(), response.Header)
+			w.Header().Del("Content-Length")
 			w.WriteHeader(response.StatusCode)
 			w.(http.Flusher).Flush() // The body is then sent in chunks.
 			io.Copy(w, response.Body)

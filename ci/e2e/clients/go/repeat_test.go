@@ -72,6 +72,22 @@ func TestCommitAfterReadsOutlastsTheIdleLimit(t *testing.T) {
 	is(t, tx.Commit(), lockstep.ErrRetryable)
 }
 
+func TestCommitAfterReadsNeedsNoNode(t *testing.T) {
+	db, p := openProxied(t)
+	tx := must(db.Begin())
+	read(t, tx, "SELECT random()")   // A repeat would give another result.
+	read(t, tx, "PRAGMA table_list") // Its first word does not show that it only reads.
+	p.arm(loseRequest, "", 1000)
+	ok(t, tx.Commit())
+
+	p.arm(none, "", 0)
+	run(t, db, "BEGIN")
+	read(t, db, "SELECT random()")
+	says(t, errorOf(db.Exec("COMMIT nonsense")), "syntax error")
+	p.arm(loseRequest, "", 1000)
+	run(t, db, "COMMIT")
+}
+
 // The connections' node is the leader, and is killed.
 func TestFailoverContinuesOpenTransactions(t *testing.T) {
 	db := open(t, "foreign_keys=on")
@@ -79,7 +95,7 @@ func TestFailoverContinuesOpenTransactions(t *testing.T) {
 	defer control(t, "heal")
 	reader, readerToCommit, stale := must(db.Begin()), must(open(t, "user=reader").Begin()), must(db.Begin())
 	expect(t, reader, "SELECT count(*) FROM paused", "0")
-	expect(t, readerToCommit, "SELECT count(*) FROM paused", "0")
+	read(t, readerToCommit, "SELECT random() FROM paused_seen")
 	expect(t, stale, "SELECT n FROM paused_seen", "0")
 	run(t, db, "UPDATE paused_seen SET n = 1")
 	writer := must(db.Begin())

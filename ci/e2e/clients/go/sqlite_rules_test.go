@@ -4,7 +4,10 @@ package drivertests
 
 import (
 	"database/sql"
+	"database/sql/driver"
 	"testing"
+
+	"lockstep"
 )
 
 func TestTransactionThatWasGivenUpDoesNotStayInThePool(t *testing.T) {
@@ -19,6 +22,30 @@ func TestTransactionThatWasGivenUpDoesNotStayInThePool(t *testing.T) {
 	run(t, db, "INSERT INTO given_up VALUES(4)")
 	expect(t, open(t), "SELECT n FROM given_up", "2 4")
 	expect(t, db, "PRAGMA recursive_triggers", "1")
+}
+
+func TestPooledTransactionStaysOpenInsideAnotherConnection(t *testing.T) {
+	db, other := open(t), must(open(t).Conn(ctx))
+	defer other.Close()
+	run(t, db, "CREATE TABLE nested(n)")
+	ok(t, other.Raw(func(any) error { return errorOf(db.Exec("BEGIN")) }))
+	run(t, db, "INSERT INTO nested VALUES(1)")
+	run(t, db, "ROLLBACK")
+	expect(t, db, "SELECT count(*) FROM nested", "0")
+}
+
+// Here the driver's connection returns to a pool that is not that of database/sql.
+func TestTransactionInAnUnknownPoolFails(t *testing.T) {
+	db, conn := open(t), must(lockstep.Driver{}.Open(dsn()))
+	defer conn.Close()
+	run(t, db, "CREATE TABLE unknown_pool(n)")
+	exec := func(text string) error { return errorOf(conn.(driver.ExecerContext).ExecContext(ctx, text, nil)) }
+	ok(t, exec("BEGIN; INSERT INTO unknown_pool VALUES(1)"))
+	conn.(driver.Validator).IsValid()
+	writerIsFree(t)
+	says(t, exec("INSERT INTO unknown_pool VALUES(2)"), "rolled back")
+	ok(t, exec("ROLLBACK; INSERT INTO unknown_pool VALUES(3)"))
+	expect(t, db, "SELECT n FROM unknown_pool", "3")
 }
 
 func TestDollarParametersOutOfOrderAreRefused(t *testing.T) {
@@ -52,6 +79,17 @@ func TestSelectThatWritesTakesEffectOnce(t *testing.T) {
 	p.arm(loseResponse, "add_note", 1)
 	run(t, db, "SELECT add_note()")
 	expect(t, db, "SELECT count(*) FROM notes", "2")
+
+	tx = must(db.Begin())
+	run(t, tx, "SELECT add_note()")
+	p.arm(refuse, "COMMIT", 1)
+	is(t, tx.Commit(), lockstep.ErrRetryable)
+
+	withTemp, q := openProxied(t)
+	run(t, withTemp, "CREATE TEMP TABLE scratch(n)")
+	q.arm(loseResponse, "add_note", 1)
+	run(t, withTemp, "SELECT add_note()")
+	expect(t, db, "DELETE FROM notes WHERE rowid > 2 RETURNING rowid", "3")
 
 	tx = must(db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true}))
 	says(t, errorOf(tx.Exec("SELECT add_note()")), "read")

@@ -40,6 +40,7 @@ var (
 		0.5, 3.0, math.Inf(1), math.Inf(-1), math.NaN(), celsius(2.25), "a", "A", "007", "1e3", " 1", "it's; -- ?", "a\x00b",
 		"\"\\\n\u2028é😀\ufeff", strings.Repeat("long", 3000), []byte(nil), []byte{}, []byte{0, 255}, []byte("1"), (*int)(nil), new(string),
 		sql.NullString{}, sql.NullInt64{Int64: 4, Valid: true}, time.Second, struct{}{}, []int{1},
+		"M\xfcller", "\xff\x00\xfe", "\xed\xa0\x80", "é\xf0\x9f", "\ufffd",
 	}, times...)
 	// These are only selected, because SQLite's versions differ in how they turn them into text.
 	floats = []any{0.1, 5e-324, math.MaxFloat64, math.Copysign(0, -1), 1e15 + 0.5, float32(0.1)}
@@ -132,7 +133,7 @@ func (g *generator) write() {
 		text, args := g.withParameters(format, a, b)
 		g.exec(text, args...)
 	}
-	switch g.IntN(11) {
+	switch g.IntN(12) {
 	case 0:
 		exec("INSERT INTO parent(n, v) VALUES (%s, %s)", pick[any](g, 1, 2, 3, 9, nil), g.value())
 	case 1:
@@ -155,6 +156,8 @@ func (g *generator) write() {
 		g.exec("INSERT INTO child(late) VALUES (?)", g.key())
 	case 10:
 		g.exec(fmt.Sprint("PRAGMA user_version = ", g.key()))
+	case 11:
+		g.query("UPDATE parent SET v = CAST(x'4dfc' AS TEXT) || ? WHERE id = ? RETURNING +v, hex(v)", pick(g, "", "\xc3", "é"), g.key())
 	}
 }
 
