@@ -39,7 +39,7 @@ class Reply:
     """The results of the statements that succeeded, and the error that stopped the rest."""
 
     __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction",
-                 "used_writer", "is_stream_lost")
+                 "used_writer", "is_stream_lost", "size")
 
     def __init__(self, code: str = "", message: str = "") -> None:
         self.baton: str | None = None
@@ -47,6 +47,7 @@ class Reply:
         self.code, self.message = code, message
         self.has_run = False  # If false, the request failed as a whole.
         self.in_transaction = False
+        self.size = 0  # The bytes of the response's JSON.
         self.used_writer: bool | None = None  # Release 0.3.0 does not tell.
         # The stream's node is gone, or a response was lost. The server did not decide to abort.
         self.is_stream_lost = code in _CODES_OF_LOSS
@@ -66,7 +67,7 @@ def _parse(node: Node, response: Response) -> Reply:
         if response.status != 200 or (response.parts and "results" not in body):
             return Reply(str(body["code"]), str(body["message"]))
         first, state = body["results"][:2]
-        reply.baton, reply.has_run = body["baton"], True
+        reply.baton, reply.has_run, reply.size = body["baton"], True, len(response.body)
         reply.in_transaction = not state["response"]["is_autocommit"]
         reply.used_writer = state["response"].get("used_writer")
         error = first.get("error")
@@ -83,6 +84,7 @@ def _parse(node: Node, response: Response) -> Reply:
         elif response.parts:
             response.parts.add(_last_rows(response.body))
             reply.results[-1]["rows"] = response.parts
+            reply.size += response.parts.size
         return reply
     except (ValueError, LookupError, TypeError, AttributeError):
         # A proxy's error page does not tell whether the node got the request.

@@ -8,13 +8,15 @@ from __future__ import annotations
 import hashlib
 import marshal
 import time
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ._hrana import Reply
 from ._spool import Spool
 from ._sql import Kind, Sql, Statement
 
 _BYTES_MAX = 1 << 20
+# Few transactions are repeated, so the first results are kept, and hashed only when needed.
+_UNHASHED_BYTES_MAX = 64 << 10
 # The server rolls back a transaction that is idle for this many seconds. It later closes the
 # stream, and then no longer tells whether the transaction timed out or was cancelled.
 _IDLE_MAX = 60.0
@@ -33,10 +35,11 @@ def is_recordable(sql: Sql) -> bool:
 class Request(NamedTuple):
     statements: list[Statement]
     rowid_before: int
-    digest: bytes
+    seen: list[Any] | bytes  # What _observe() returned, or its hash.
 
     def is_matched_by(self, reply: Reply, skipped: int) -> bool:
-        return _digest(reply, skipped, self.rowid_before)[0] == self.digest
+        digest = self.seen if isinstance(self.seen, bytes) else _digest(self.seen)
+        return _digest(_observe(reply, skipped, self.rowid_before)[0]) == digest
 
 
 class Record:
@@ -44,7 +47,7 @@ class Record:
         self.settings = settings  # The connection's PRAGMAs when the transaction began.
         self.requests: list[Request] = []
         self._last_rowid = last_rowid
-        self._size = 0
+        self._size = self._reply_bytes = 0
         self._active_at = time.monotonic()
 
     @property
@@ -65,20 +68,26 @@ class Record:
         if self._size > _BYTES_MAX or reply.code not in _REPEATABLE_CODES or not all(
                 [is_recordable(sql) for sql, _ in statements]):
             return False
-        digest, rowid = _digest(reply, skipped, self._last_rowid)
-        self.requests.append(Request(statements, self._last_rowid, digest))
+        seen, rowid = _observe(reply, skipped, self._last_rowid)
+        self._reply_bytes += reply.size
+        self.requests.append(Request(
+            statements, self._last_rowid,
+            seen if self._reply_bytes <= _UNHASHED_BYTES_MAX else _digest(seen)))
         self._last_rowid, self._active_at = rowid, time.monotonic()
         return True
 
 
-def _digest(reply: Reply, skipped: int, rowid: int) -> tuple[bytes, int]:
-    """Returns the hash of a reply, and the last inserted rowid after it."""
-    seen: list[object] = [reply.code, reply.message, reply.in_transaction]
+def _observe(reply: Reply, skipped: int, rowid: int) -> tuple[list[Any], int]:
+    """Returns what the application can see of a reply, and the last inserted rowid after it."""
+    seen: list[Any] = [(None, reply.code, reply.message, reply.in_transaction)]
     for result in reply.results[skipped:]:
         # Where the old stream repeats a rowid from before the transaction, a new one has none or 0.
         rowid = int(result["last_insert_rowid"] or 0) or rowid
-        rows = result["rows"]
-        seen.append((result["cols"], rows.digest() if isinstance(rows, Spool) else rows,
-                     result["affected_row_count"], rowid))
+        seen.append((result["rows"], result["cols"], result["affected_row_count"], rowid))
+    return seen, rowid
+
+
+def _digest(seen: list[Any]) -> bytes:
+    plain = [(rows.digest() if isinstance(rows, Spool) else rows, rest) for rows, *rest in seen]
     # Version 2 of this format does not depend on which objects are shared or interned.
-    return hashlib.sha256(marshal.dumps(seen, 2)).digest(), rowid
+    return hashlib.sha256(marshal.dumps(plain, 2)).digest()

@@ -27,6 +27,7 @@ class Spool:
 
     def __init__(self) -> None:
         self._parts: list[bytes | tuple[int, int]] = []  # A part, or its offset and size in _file.
+        self.size = 0  # The bytes of all parts.
         self._memory_bytes = self._file_bytes = 0
         self._file: IO[bytes] | None = None
 
@@ -35,6 +36,7 @@ class Spool:
             self._file.close()
 
     def add(self, part: bytes) -> None:
+        self.size += len(part)
         if self._memory_bytes + len(part) <= _MEMORY_BYTES_MAX:
             self._memory_bytes += len(part)
             return self._parts.append(part)
