@@ -1,5 +1,6 @@
 #include "sim/judges/plain_sqlite.h"
 
+#include <fmt/format.h>
 #include <sqlite3.h>
 #include <sqlite3_shim.h>
 
@@ -69,6 +70,32 @@ void drawn_number(sqlite3_context* call, int, sqlite3_value**) {
 void drawn_fraction(sqlite3_context* call, int count, sqlite3_value**) {
   if (sql::check_argument_count(call, "rand", count, 0))
     sqlite3_result_double(call, static_cast<double>(draw(call) >> 11) / 0x1p53);
+}
+
+// Writes the fields of RFC 9562 one after the other, with the variant after the third.
+void give_uuid(sqlite3_context* call, std::uint64_t first_48, int version, std::uint64_t next_12,
+               std::uint64_t last_62) {
+  const std::string text = fmt::format("{:012x}{}{:03x}{:016x}", first_48, version,
+                                       next_12 % 0x1000, (last_62 << 2 >> 2) + (2ULL << 62));
+  sqlite3_result_text(call, text.c_str(), -1, SQLITE_TRANSIENT);
+}
+
+void drawn_uuid(sqlite3_context* call, int count, sqlite3_value**) {
+  if (!sql::check_argument_count(call, "uuidv4", count, 0)) return;
+  const std::uint64_t first = draw(call);
+  give_uuid(call, first >> 16, 4, first, draw(call));
+}
+
+// A statement draws the start of its counter once, which SQLite keeps under a negative index.
+void timed_uuid(sqlite3_context* call, int count, sqlite3_value**) {
+  if (!sql::check_argument_count(call, "uuidv7", count, 0)) return;
+  if (sqlite3_get_auxdata(call, -1) == nullptr)
+    sqlite3_set_auxdata(call, -1, new std::uint64_t(draw(call) >> 23),
+                        [](void* kept) { delete static_cast<std::uint64_t*>(kept); });
+  const std::uint64_t counter = (*static_cast<std::uint64_t*>(sqlite3_get_auxdata(call, -1)))++;
+  const auto now = std::max<std::int64_t>(Clock::of_process().now.unix_ms, 0);
+  give_uuid(call, static_cast<std::uint64_t>(now), 7, counter >> 30,
+            (counter << 32) + (draw(call) >> 32));
 }
 
 void drawn_blob(sqlite3_context* call, int, sqlite3_value** arguments) {
@@ -328,6 +355,8 @@ PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
   define("randomblob", 1, &drawn_blob);
   define("total_changes", 0, &changes_of_request);
   define("rand", -1, &drawn_fraction);
+  define("uuidv4", -1, &drawn_uuid);
+  define("uuidv7", -1, &timed_uuid);
   // These keep no state, so sharing their code hides no mistake of the replication.
   CHECK(sql::install_library(db) == SQLITE_OK);
 }

@@ -22,6 +22,9 @@ CALLS = [
     "bitxor(12, -10)", "round(cot(1), 9)", "rand() BETWEEN 0 AND 1",
     *(f"(SELECT {name}(column1) FROM (VALUES(1), (2), (NULL), (4.5)))"
       for name in ["var_pop", "var_samp", "stddev_pop", "stddev_samp"]),
+    *(f"(SELECT {name}(column1) FROM (VALUES(12), (NULL), (-10)))"
+      for name in ["any_value", "bit_and", "bit_or", "bit_xor"]),
+    "length(uuidv4())", "length(uuidv7())",
     *(f"django_date_extract('{part}', '2027-01-01')"
       for part in [*DATE_UNITS, "iso_year", "week_day", "iso_week_day"]),
     *(f"django_time_extract('{part}', '01:30:45.123456')" for part in [*TIME_UNITS, "microsecond"]),

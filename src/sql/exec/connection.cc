@@ -226,7 +226,8 @@ bool Connection::equip(sqlite3* db, FunctionState& functions, StepBudget& budget
     CHECK(sqlite3_db_config(db, entry.id, entry.on, nullptr) == SQLITE_OK);
   set_float_digits(db);
   return install_functions(db, functions) == SQLITE_OK && install_library(db) == SQLITE_OK &&
-         install_rand(db, functions) == SQLITE_OK && bound_connection(db, budget) == SQLITE_OK;
+         install_random_functions(db, functions) == SQLITE_OK &&
+         bound_connection(db, budget) == SQLITE_OK;
 }
 
 Status Connection::configure(const DatabaseOptions& options) {

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "sql/exec/connection.h"
 #include "sql/exec/own_tables.h"
+#include "sql/functions/library.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -168,8 +169,8 @@ Status register_extensions(std::vector<Extension> extensions, std::string source
   made.modules = modules_of(trial.get());
   std::erase_if(made.modules,
                 [&built_in](const std::string& name) { return built_in.contains(name); });
-  // The trial connection lacks rand(), which follows the request's seed as random() does.
-  made.sqlite_functions.insert("rand");
+  // The trial connection lacks our own functions.
+  for (const char* name : functions_that_mind_extensions()) made.sqlite_functions.insert(name);
   for (const auto& row : functions_before) made.sqlite_functions.insert(row.first);
   for (const auto& row : rows_of_pragma(trial.get(), "PRAGMA function_list"))
     if (std::ranges::count(functions_before, row) == 0) made.sqlite_functions.erase(row.first);

@@ -23,6 +23,27 @@ std::span<const Scalar> number_functions();
 std::span<const Scalar> text_functions();
 std::span<const Scalar> regexp_functions();
 
+using Callback = void (*)(sqlite3_context* context, int count, sqlite3_value** arguments);
+
+// A scalar function whose user data is the connection's FunctionState.
+struct RandomFunction {
+  const char* name;
+  Callback run;
+};
+
+std::span<const RandomFunction> random_functions();
+
+// An aggregate of one argument. It is the user data of its callbacks.
+struct Aggregate {
+  const char* name;
+  Callback add;
+  void (*finish)(sqlite3_context* context);
+  // With this it is also a window function, and `finish` leaves the state unchanged.
+  Callback remove = nullptr;
+};
+
+std::span<const Aggregate> aggregates();
+
 // An aggregate and window function. It is the user data of the three callbacks below.
 struct Statistic {
   const char* name;

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <string>
 
+#include "sql/extensions.h"
 #include "sql/functions/call.h"
 #include "sql/functions/definitions.h"
 #include "sql/sandbox/bounded.h"
@@ -39,17 +40,30 @@ void call_scalar(sqlite3_context* context, int count, sqlite3_value** arguments)
     functions::report_error(context, function.name, done.error().text);
 }
 
-// A multiple of 2^-53 from 0 up to 1, as Python's random() returns.
-void call_rand(sqlite3_context* context, int count, sqlite3_value** /*arguments*/) {
-  if (!check_argument_count(context, "rand", count, 0)) return;
-  auto& state = *static_cast<FunctionState*>(sqlite3_user_data(context));
-  sqlite3_result_double(context, static_cast<double>(state.next_random() >> 11) * 0x1p-53);
+// SQLite resolves to this scalar function the calls that do not reach the aggregate.
+void refuse_aggregate(sqlite3_context* context, int count, sqlite3_value** /*arguments*/) {
+  const char* const name =
+      static_cast<const functions::Aggregate*>(sqlite3_user_data(context))->name;
+  if (check_argument_count(context, name, count, 1))
+    functions::report_error(context, name, "an extension defines this name with other arguments");
 }
 
 int define_fallback(sqlite3* db, const char* name, int flags, void* data,
-                    void (*function)(sqlite3_context*, int, sqlite3_value**)) {
+                    functions::Callback function) {
   return sqlite3_create_function_v2(db, name, kAnyArguments, kFallbackEncoding | flags, data,
                                     function, nullptr, nullptr, nullptr);
+}
+
+// Names such as bit_and are also common for scalar functions, and SQLite cannot load a schema that
+// calls an aggregate. So only a call with one argument is the aggregate. That exact number would
+// win against a variadic function, so an extension that defines the name has it to itself.
+int define_aggregate(sqlite3* db, const functions::Aggregate& function) {
+  auto* const data = const_cast<functions::Aggregate*>(&function);
+  const int code = define_fallback(db, function.name, kPureFlags, data, &refuse_aggregate);
+  if (code != SQLITE_OK || is_extension_function(function.name)) return code;
+  return sqlite3_create_window_function(
+      db, function.name, 1, kFallbackEncoding | kPureFlags, data, function.add, function.finish,
+      function.remove == nullptr ? nullptr : function.finish, function.remove, nullptr);
 }
 
 }  // namespace
@@ -71,11 +85,24 @@ int install_library(sqlite3* db) {
         &remove_from_statistic, nullptr);
     if (code != SQLITE_OK) return code;
   }
+  for (const Aggregate& function : aggregates())
+    if (const int code = define_aggregate(db, function); code != SQLITE_OK) return code;
   return SQLITE_OK;
 }
 
-int install_rand(sqlite3* db, FunctionState& state) {
-  return define_fallback(db, "rand", SQLITE_INNOCUOUS, &state, &call_rand);
+int install_random_functions(sqlite3* db, FunctionState& state) {
+  for (const functions::RandomFunction& function : functions::random_functions()) {
+    const int code = define_fallback(db, function.name, SQLITE_INNOCUOUS, &state, function.run);
+    if (code != SQLITE_OK) return code;
+  }
+  return SQLITE_OK;
+}
+
+std::vector<const char*> functions_that_mind_extensions() {
+  std::vector<const char*> names;
+  for (const auto& function : functions::random_functions()) names.push_back(function.name);
+  for (const auto& function : functions::aggregates()) names.push_back(function.name);
+  return names;
 }
 
 bool check_argument_count(sqlite3_context* context, const char* name, int count, int expected) {

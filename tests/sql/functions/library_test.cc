@@ -40,6 +40,9 @@ TEST_F(FunctionLibrary, a_bad_argument_is_named_in_the_error) {
   expect_error("var_pop()", "it takes 1, not 0");
   EXPECT_EQ(of("lpad('a',1.5,'b')"), "!lpad(): argument 2 must be an integer, but is '1.5'");
   expect_error("stddev_pop('x'||char(27))", "must be a number, but is 'x?'");
+  expect_error("uuidv7(1)", "it takes 0, not 1");
+  expect_error("bit_or(1,2)", "it takes 1, not 2");
+  EXPECT_EQ(of("bit_and(1.0)"), "!bit_and(): argument 1 must have the type INTEGER, but is '1.0'");
   expect_error("cot(0)", "undefined");
   expect_error("django_date_extract('era','2024-01-01')", "'era', but must be one of year,");
   expect_error("django_timestamp_diff('2024-01-01','soon')", "argument 2 must have the form");
@@ -146,7 +149,9 @@ int add_namesakes(sqlite3* db, char** /*error*/, const sqlite3_api_routines* /*a
     };
     return define("md5", 1, SQLITE_UTF8) | define("reverse", -1, SQLITE_UTF8) |
            define("regexp", 2, SQLITE_UTF16) | define("sha1", -1, SQLITE_UTF16LE) |
-           define("var_pop", 1, SQLITE_ANY) | define("repeat", 3, SQLITE_UTF8);
+           define("var_pop", 1, SQLITE_ANY) | define("repeat", 3, SQLITE_UTF8) |
+           define("bit_and", -1, SQLITE_UTF8) | define("bit_or", 2, SQLITE_UTF8) |
+           define("any_value", 1, SQLITE_UTF8) | define("uuidv7", 0, SQLITE_UTF8);
   };
   const int code = sqlite3_create_function(db, "rand", -1, SQLITE_UTF16BE, nullptr, &say_theirs,
                                            nullptr, nullptr);
@@ -156,11 +161,35 @@ int add_namesakes(sqlite3* db, char** /*error*/, const sqlite3_api_routines* /*a
 TEST_F(FunctionLibrary, a_function_of_an_extension_takes_precedence) {
   ASSERT_TRUE(register_extensions({{.name = "namesakes", .init = &add_namesakes}}, ""));
   Rig rig;
-  for (const char* call : {"md5('a')", "reverse('a')", "'a' REGEXP 'a'", "sha1('a')", "var_pop(1)",
-                           "repeat(1,2,3)", "rand()"})
+  for (const char* call :
+       {"md5('a')", "reverse('a')", "'a' REGEXP 'a'", "sha1('a')", "var_pop(1)", "repeat(1,2,3)",
+        "rand()", "bit_and(1)", "bit_or(1,2)", "any_value(1)", "uuidv7()"})
     EXPECT_EQ(value(rig, call), "'theirs'") << call;
   EXPECT_EQ(value(rig, "repeat('a',2)"), "'aa'");
+  EXPECT_EQ(value(rig, "bit_xor(3)"), "3");
+  EXPECT_EQ(value(rig, "bit_or(3)"),
+            "!bit_or(): an extension defines this name with other arguments");
   EXPECT_TRUE(is_extension_function("rand"));
+  EXPECT_TRUE(is_extension_function("uuidv7"));
+}
+
+TEST_F(FunctionLibrary, a_schema_with_a_scalar_namesake_of_an_aggregate_loads) {
+  EXPECT_FALSE(rig_.run({"CREATE TABLE t(a CHECK(bit_and(a,1)))"}).contains('!'));
+  ASSERT_TRUE(rig_.database->durable_point());
+  rig_.reopen();
+  EXPECT_EQ(of("(SELECT count(*) FROM t)"), "0");
+}
+
+TEST_F(FunctionLibrary, uuids_follow_the_seed_and_the_time_of_the_request) {
+  for (const char* sql : {"SELECT uuidv4(), uuidv4()", "SELECT uuidv7(), uuidv7()"}) {
+    EXPECT_EQ(rig_.query({sql}, {.seed = 1}), rig_.query({sql}, {.seed = 1}));
+    EXPECT_NE(rig_.query({sql}, {.seed = 1}), rig_.query({sql}, {.seed = 2}));
+  }
+  // The time of the example in RFC 9562, appendix A.6.
+  EXPECT_TRUE(
+      rig_.query({"SELECT uuidv7()"}, {.stamp = 1'645'557'742'000}).contains("'017f22e279b07"));
+  EXPECT_TRUE(rig_.query({"SELECT uuidv7()"}, {.stamp = -5}).contains("'0000000000007"));
+  EXPECT_TRUE(rig_.run({"CREATE TABLE t(a AS (uuidv4()), b)"}).contains("non-deterministic"));
 }
 
 TEST_F(FunctionLibrary, rand_follows_the_seed_of_the_request) {
@@ -183,7 +212,7 @@ TEST_F(FunctionLibrary, a_recorded_transaction_repeats_beside_an_extension) {
   TransactionRecord record{.begins = true};
   const std::string seen = show(rig.extend(
       record,
-      {"INSERT INTO t VALUES(sha1(rand())),(rand())",
+      {"INSERT INTO t VALUES(sha1(rand())),(rand()),(uuidv4()),(uuidv7()),(uuidv7())",
        "INSERT INTO t SELECT stddev_pop(length(a)) FROM t WHERE a REGEXP '.'", "SELECT a FROM t"}));
   rig.write({"INSERT INTO other VALUES(rand())"});
   EXPECT_EQ(rig.commit(record).writer, StreamProgress::Writer::sealing);
