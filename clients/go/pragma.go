@@ -17,7 +17,7 @@ var connectionPragmas = []string{
 }
 
 // fixedPragmas cannot be changed on a cluster. SQLite responds to an assignment with the value that
-// is in force afterwards, but the server responds with no row.
+// is in force afterwards, but release 0.3.0 responds with no row.
 var fixedPragmas = []string{
 	"busy_timeout", "hard_heap_limit", "journal_mode", "journal_size_limit", "locking_mode",
 	"max_page_count", "mmap_size", "secure_delete", "soft_heap_limit", "threads", "wal_autocheckpoint",

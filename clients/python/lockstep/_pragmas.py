@@ -1,4 +1,4 @@
-"""Gives PRAGMAs the rows that SQLite gives them, where the server returns none or a wrong one."""
+"""Gives PRAGMAs the rows that SQLite gives them, where 0.3.0 returns none or a wrong one."""
 from __future__ import annotations
 
 from ._hrana import Result
@@ -17,7 +17,7 @@ _NO_CHECKPOINT = "SELECT 0 AS busy, -1 AS log, -1 AS checkpointed"
 
 def complete_result(stream: Stream, sql: Sql, result: Result) -> Result:
     """Returns the result for the application, given the server's result of a PRAGMA."""
-    # The server applies these two only to writes, and reports the values of its readers.
+    # Release 0.3.0 applies these two only to writes, and reports the values of its readers.
     if sql.pragma == "query_only" and not sql.setting:
         query = f"SELECT {min(stream.value_of(sql.pragma), 1)} AS query_only"
     elif sql.pragma == "analysis_limit":

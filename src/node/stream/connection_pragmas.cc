@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "sql/sandbox/pragma_policy.h"
 #include "sql/util/sql_text.h"
 #include "sql/util/tokens.h"
 
@@ -10,9 +11,8 @@ namespace lockstep::node {
 
 bool reads_connection_pragma(std::string_view sql) {
   constexpr auto kNames = std::to_array<std::string_view>(
-      {"analysis_limit", "busy_timeout", "cache_size", "cache_spill", "data_version",
-       "database_list", "journal_mode", "journal_size_limit", "locking_mode", "max_page_count",
-       "mmap_size", "query_only", "synchronous", "wal_autocheckpoint"});
+      {"analysis_limit", "cache_size", "cache_spill", "data_version", "database_list",
+       "defer_foreign_keys", "query_only", "synchronous"});
   if (!sql::begins_with_word(sql, "pragma")) return false;
   sql::Tokens tokens(sql);
   while (tokens.next() == ";") continue;
@@ -21,8 +21,11 @@ bool reads_connection_pragma(std::string_view sql) {
     name = rest.next();
     tokens = rest;
   }
-  return sql::is_blank(sql.substr(tokens.end())) &&
-         std::ranges::any_of(kNames, [&](auto each) { return sql::is_named(name, each); });
+  const auto matches = [name](std::string_view each) { return sql::is_named(name, each); };
+  // These have no effect, even with a value.
+  if (matches("wal_checkpoint") || std::ranges::any_of(sql::kPragmasThatReport, matches))
+    return true;
+  return sql::is_blank(sql.substr(tokens.end())) && std::ranges::any_of(kNames, matches);
 }
 
 }  // namespace lockstep::node

@@ -3,6 +3,7 @@
 // the database is stored, or lift the disk quota. docs/guide/sql.md has the same table.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -18,6 +19,13 @@ enum class PragmaRule : std::uint8_t {
   ignore,
   refuse,  // It would reach outside the database.
 };
+
+// Setting one of these is ignored. SQLite responds to that with the value in effect, and so does a
+// stream.
+inline constexpr auto kPragmasThatReport = std::to_array<std::string_view>(
+    {"busy_timeout", "hard_heap_limit", "journal_mode", "journal_size_limit", "locking_mode",
+     "max_page_count", "mmap_size", "secure_delete", "soft_heap_limit", "threads",
+     "wal_autocheckpoint"});
 
 // `name` is in lower case. An unknown name is ignored, even if a later SQLite gives it a meaning.
 [[nodiscard]] PragmaRule rule_of_pragma(std::string_view name, bool has_value);

@@ -125,7 +125,7 @@ Result<StatementOutcome> RequestRunner::run_single(const wire::Command& command,
                                                    StreamState& state) {
   const StreamMode& mode = stream_mode_;
   SingleStatement single(connection_, &cache_, command.statements.front());
-  const int code = single.prepare();
+  const int code = single.prepare_for(state);
   if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());
   StatementOutcome outcome;
   if (code != SQLITE_OK) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "sql/stream/pragma_results.h"
 #include "sql/util/schema_text.h"
 
 namespace lockstep::sql {
@@ -51,6 +52,16 @@ int SingleStatement::prepare() {
   return code;
 }
 
+int SingleStatement::prepare_for(const StreamState& state) {
+  const int code = prepare();
+  if (code != SQLITE_OK || statement_.get() == nullptr || !preparer_.at_end()) return code;
+  setting_ = connection_.authorizer().setting();
+  if (!setting_.empty()) setting_value_ = connection_.authorizer().setting_value();
+  if (setting_ == "analysis_limit" && !analysis_limit_of(setting_value_)) setting_.clear();
+  const std::string substitute = substitute_for_pragma(connection_, text_.sql, state);
+  return substitute.empty() ? code : Preparer(connection_, nullptr, substitute).next(statement_);
+}
+
 std::optional<StatementOutcome> SingleStatement::bind_or_describe(bool only_describes) {
   if (!preparer_.at_end())
     return refused_statement(
@@ -61,7 +72,7 @@ std::optional<StatementOutcome> SingleStatement::bind_or_describe(bool only_desc
     return refused_statement("the SQL text has no statement to describe", SQLITE_MISUSE);
   }
   if (only_describes) return StatementOutcome{.description = description_of(statement_)};
-  if (!connection_.authorizer().setting().empty() && text_.sql.size() > kSettingBytesMax)
+  if (!setting_.empty() && text_.sql.size() > kSettingBytesMax)
     return refused_statement("a PRAGMA that changes a setting is limited to 1024 bytes",
                              SQLITE_TOOBIG);
   if (auto error = bind()) return refused_statement(std::move(*error), SQLITE_RANGE);
@@ -103,10 +114,9 @@ std::optional<std::string> SingleStatement::bind() {
 }
 
 void SingleStatement::note_setting(StreamState& state) {
-  const std::string& name = connection_.authorizer().setting();
-  if (name.empty()) return;
-  if (name != "foreign_keys") {
-    state.pragmas.insert_or_assign(name, connection_.authorizer().setting_value());
+  if (setting_.empty()) return;
+  if (setting_ != "foreign_keys") {
+    state.pragmas.insert_or_assign(setting_, setting_value_);
   } else if (!connection_.in_transaction()) {  // SQLite ignores it inside a transaction.
     int is_on = 0;
     CHECK(sqlite3_db_config(connection_.handle(), SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on) ==

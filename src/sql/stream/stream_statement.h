@@ -20,9 +20,12 @@ class SingleStatement {
 
   // Returns SQLite's code. A text without a statement succeeds, and statement() is then null.
   int prepare();
+  // The same, for a statement that will be run or described. A PRAGMA may be replaced by one with
+  // the stream's results (sql/stream/pragma_results.h).
+  int prepare_for(const StreamState& state);
   [[nodiscard]] Statement& statement() { return statement_; }
-  // The rest needs a successful prepare(). This returns the result if the statement is not to be
-  // stepped: there is none or more than one, it is only described, or its parameters do not fit.
+  // The rest needs a successful prepare_for(). This returns the result if the statement is not to
+  // be stepped: there is none or more than one, it is only described, or its parameters do not fit.
   std::optional<StatementOutcome> bind_or_describe(bool only_describes);
   // After the statement has succeeded, records it in `state` if it is a PRAGMA that sets something.
   void note_setting(StreamState& state);
@@ -34,6 +37,8 @@ class SingleStatement {
   const wire::Statement& text_;
   Preparer preparer_;
   Statement statement_;
+  std::string setting_;  // The name of the PRAGMA, if the statement sets one.
+  std::string setting_value_;
 };
 
 // Repeats the stream's PRAGMAs, with the trust that is in force. `foreign_keys` is not among them.

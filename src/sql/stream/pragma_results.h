@@ -1,0 +1,23 @@
+// A stream stands for a connection of its own, so its PRAGMAs should return the rows that SQLite
+// would. That needs another statement where the server ignores a PRAGMA (sandbox/pragma_policy.h),
+// or where a reader would report its own setting instead of the stream's.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "sql/exec/connection.h"
+#include "sql/stream.h"
+
+namespace lockstep::sql {
+
+// The statement to run instead of `sql`, which `connection` has just prepared; or "" for none.
+std::string substitute_for_pragma(Connection& connection, std::string_view sql,
+                                  const StreamState& state);
+
+// The limit that `PRAGMA analysis_limit=value` sets, or nothing if SQLite ignores this value.
+std::optional<std::uint32_t> analysis_limit_of(std::string_view value);
+
+}  // namespace lockstep::sql
