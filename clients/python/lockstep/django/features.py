@@ -27,10 +27,6 @@ class DatabaseFeatures(features.DatabaseFeatures):
     supports_stored_generated_columns = True
     supports_update_conflicts = True
     supports_update_conflicts_with_target = True
+    supports_uuid7_function = True  # Django's own needs Python 3.14.
     supports_virtual_generated_columns = True
     test_db_allows_multiple_connections = True
-    # The server lacks these functions of Django 6. Django then raises NotSupportedError.
-    supports_any_value = False
-    supports_bit_aggregations = False
-    supports_uuid4_function = False
-    supports_uuid7_function = False
