@@ -187,7 +187,7 @@ function check_include(   name, parts, other, reasoned) {
   if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc" &&
       file != "sim/judges/hrana/plain_session.cc" && file != "sim/judges/rowids/plain_keys.cc" &&
       file !~ /^sim\/(clients|judges)\/admin\// &&
-      file != "sim/run/ageing/store_retention.cc" && file != "sim/workload/invariant_checker.cc")
+      file != "sim/run/ageing/store_retention.cc" && file != "sim/workload/database_copy.cc")
     report("sqlite", "sqlite3.h may be included only in src/sql")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.

@@ -1,7 +1,6 @@
 #include "sim/workload/invariant_checker.h"
 
 #include <fmt/format.h>
-#include <sqlite3.h>
 
 #include <algorithm>
 #include <cstdint>
@@ -11,11 +10,8 @@
 #include "base/check.h"
 #include "sim/check/history/printable.h"
 #include "sim/judges/plain_sqlite.h"
-#include "sim/machine/disk/disk.h"
 #include "sim/machine/trace_event.h"
-#include "sim/run/explain/replica_query.h"
 #include "sim/workload/sql_text.h"
-#include "sql/database.h"
 #include "sql/extensions.h"
 #include "wire/page_entry.h"
 
@@ -25,45 +21,12 @@ namespace {
 constexpr std::size_t kShownRows = 3;
 constexpr std::size_t kShownBytes = 200;  // Of a row, and of an invariant's name.
 
-// The main file that every node starts with. Making it also sets the library up for PlainSqlite.
-std::string new_database() {
-  SimDisk disk{Rng(1)};
-  const auto database = sql::Database::open(disk, {});
-  CHECK(database.has_value());
-  return checkpointed_database(disk.contents("db.sqlite").value_or(""),
-                               disk.contents("db.sqlite-wal").value_or(""));
-}
-
 // Plain SQLite with this process's extensions, on a copy of a new database.
 class ScratchSqlite : public PlainSqlite {
  public:
   ScratchSqlite() : PlainSqlite(new_database()) {
     CHECK(sql::add_extensions(handle(), nullptr).has_value());
   }
-};
-
-// The same, but it reads `file` in place, so that a check costs only what its queries read.
-class BorrowingSqlite : public PlainSqlite {
- public:
-  // `file` is marked as having no write-ahead log for as long as this object exists.
-  explicit BorrowingSqlite(std::string& file)
-      : file_(file), versions_(file.substr(kVersionsAt, kNoWal.size())) {
-    file_.replace(kVersionsAt, kNoWal.size(), kNoWal);
-    CHECK(sqlite3_deserialize(handle(), "main", reinterpret_cast<unsigned char*>(file.data()),
-                              std::ssize(file), std::ssize(file),
-                              SQLITE_DESERIALIZE_READONLY) == SQLITE_OK);
-    CHECK(sql::add_extensions(handle(), nullptr).has_value());
-  }
-  ~BorrowingSqlite() { file_.replace(kVersionsAt, kNoWal.size(), versions_); }
-  BorrowingSqlite(const BorrowingSqlite&) = delete;
-  BorrowingSqlite& operator=(const BorrowingSqlite&) = delete;
-
- private:
-  static constexpr std::size_t kVersionsAt = 18;
-  static constexpr std::string_view kNoWal = "\1\1";
-
-  std::string& file_;
-  std::string versions_;
 };
 
 struct ShownCell {
@@ -104,41 +67,26 @@ std::string place_of(const SqlInvariant& invariant) {
 
 InvariantChecker::InvariantChecker(std::vector<SqlInvariant> invariants)
     : invariants_(std::move(invariants)),
-      skipped_because_(invariants_.size(), "nothing was committed"),
-      file_(new_database()) {}
-
-bool InvariantChecker::apply_pages(const raft::Entry& entry) {
-  if (entry.kind != raft::EntryKind::pages) return false;
-  const auto decoded = wire::decode_page_entry(entry.payload.view());
-  CHECK(decoded.has_value());
-  const wire::PageEntryHeader& header = decoded->header;
-  if (header.begins && before_run_) file_ = std::move(*before_run_);
-  if (header.begins || header.commits) before_run_.reset();
-  if (header.begins && !header.commits) before_run_ = file_;
-  if (header.begins && header.from_scratch) file_.clear();
-  file_.resize(std::size_t{header.pages} * wire::kPageSize);
-  for (const wire::PageChange& change : decoded->changes) {
-    const std::size_t offset = (change.page - 1) * wire::kPageSize;
-    wire::Page page;
-    file_.copy(page.data(), page.size(), offset);
-    CHECK(wire::apply_diff(change.diff, page));
-    file_.replace(offset, page.size(), page.data(), page.size());
-  }
-  return header.commits && (!header.begins || !decoded->changes.empty());
-}
+      skipped_because_(invariants_.size(), "nothing was committed") {}
 
 std::optional<BrokenInvariant> InvariantChecker::apply(const raft::Entry& entry) {
-  if (invariants_.empty() || !apply_pages(entry)) return std::nullopt;
+  if (invariants_.empty() || !copy_.apply(entry)) return std::nullopt;
   return check(fmt::format("after the commit at index {}", entry.index.value));
 }
 
 std::optional<BrokenInvariant> InvariantChecker::start_from(std::string file) {
-  file_ = std::move(file);
+  copy_ = DatabaseCopy(std::move(file));
   return check("in the database that the run starts from");
 }
 
 std::optional<BrokenInvariant> InvariantChecker::check(const std::string& when) {
-  BorrowingSqlite database(file_);
+  std::optional<BrokenInvariant> broken;
+  copy_.read([&](PlainSqlite& database) { broken = check_in(database, when); });
+  return broken;
+}
+
+std::optional<BrokenInvariant> InvariantChecker::check_in(PlainSqlite& database,
+                                                          const std::string& when) {
   skipped_.clear();
   for (std::size_t i = 0; i < invariants_.size(); ++i) {
     const SqlInvariant& invariant = invariants_[i];

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "raft/messages.h"
+#include "sim/workload/database_copy.h"
 #include "sim/workload/workload_file.h"
 
 namespace lockstep::sim {
@@ -36,16 +37,14 @@ class InvariantChecker {
   [[nodiscard]] const std::vector<std::string>& skipped() const { return skipped_; }
 
  private:
-  // Returns whether the entry commits a transaction.
-  bool apply_pages(const raft::Entry& entry);
   // `when` begins the text of a violation.
   std::optional<BrokenInvariant> check(const std::string& when);
+  std::optional<BrokenInvariant> check_in(PlainSqlite& database, const std::string& when);
 
   std::vector<SqlInvariant> invariants_;
   std::vector<std::string> skipped_because_;  // Empty for an invariant that has been checked.
   std::vector<std::string> skipped_;
-  std::string file_;                       // The main file of the database.
-  std::optional<std::string> before_run_;  // `file_` before a transaction of several entries.
+  DatabaseCopy copy_;
 };
 
 // Whether `text` begins like the BrokenInvariant::text of this invariant.
