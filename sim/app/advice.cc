@@ -8,6 +8,8 @@
 #include <string_view>
 
 #include "base/duration.h"
+#include "sim/app/clients/unretried.h"
+#include "sim/check/history/printable.h"
 
 namespace lockstep::sim {
 namespace {
@@ -85,9 +87,14 @@ const RequestRecord* changed_retry(const Journal& journal, const RequestRecord& 
 
 void advise_on_unknown_outcome(const Journal& journal, Advice& advice) {
   std::set<std::uint64_t> confirmed;  // Fingerprints of later writes that succeeded.
+  std::set<std::string_view> confirmed_keys;
   for (const RequestRecord& request : journal | std::views::reverse) {
     if (request.outcome == check::Outcome::ok) confirmed.insert(request.fingerprint);
-    if (!committed_unseen(request) || confirmed.contains(request.fingerprint)) continue;
+    if (request.outcome == check::Outcome::ok && !request.key.empty())
+      confirmed_keys.insert(request.key);
+    if (!committed_unseen(request) || confirmed.contains(request.fingerprint) ||
+        confirmed_keys.contains(request.key))
+      continue;
     advice.requests.insert(request.id);
     if (const RequestRecord* const retry = changed_retry(journal, request)) {
       advice.sentences.push_back(fmt::format(
@@ -183,13 +190,28 @@ void advise_on_queue(const Journal& journal, Advice& advice) {
 }
 
 void advise_on_giving_up(const Journal& journal, Advice& advice) {
-  if (journal.empty() || journal.back().outcome.value_or(check::Outcome::ok) == check::Outcome::ok)
+  const std::optional<Unretried> work = find_unretried(journal);
+  if (work && work->is_transaction) {
+    advice.sentences.push_back(check::printable(
+        fmt::format("A transaction failed and was not retried; run it again from its beginning, as "
+                    "the clients' "
+                    "run_transaction(), retry_atomic and RunTransaction() do. It began with {} in "
+                    "{}, and {} in {}.",
+                    work->first->sql, request_name(*work->first),
+                    work->failed->is_conflict ? "conflicted with another transaction" : "was lost",
+                    request_name(*work->failed))));
+    advice.requests.insert({work->first->id, work->failed->id});
     return;
+  }
+  const bool ends_in_failure =
+      !journal.empty() && journal.back().outcome.value_or(check::Outcome::ok) != check::Outcome::ok;
+  if (!work && !ends_in_failure) return;
+  const RequestRecord& failed = work ? *work->failed : journal.back();
   advice.sentences.push_back(
-      fmt::format("The command ended after {} had failed. Such failures are temporary; retry the "
-                  "request, a write with an Idempotency-Key.",
-                  request_name(journal.back())));
-  advice.requests.insert(journal.back().id);
+      fmt::format("The application gave up after {} had failed. Such failures are temporary; retry "
+                  "the request, a write with an Idempotency-Key.",
+                  request_name(failed)));
+  advice.requests.insert(failed.id);
 }
 
 }  // namespace

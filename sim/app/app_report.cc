@@ -19,18 +19,22 @@ namespace {
 constexpr std::size_t kAppReportColumns = 110;
 constexpr std::size_t kFaultLinesMax = 5;
 constexpr std::size_t kRequestLinesMax = 8;
+// The timeline opens at this many requests if the advice names none.
+constexpr std::ptrdiff_t kLastRequestsMarked = 3;
 constexpr std::size_t kOutputLinesMax = 6;
 constexpr std::size_t kAppErrorLinesMax = 3;
 constexpr std::size_t kLabelledLinesMax = 8;
 constexpr std::size_t kOutputLineBytesMax = 200;
 
-// The named requests, then those with faults, then the newest, as far as there is room.
+// The named requests, then those with faults or late responses, then the newest, as far as there is
+// room.
 std::vector<std::string> relevant_requests(const Journal& journal, std::set<std::uint64_t> ids) {
   const auto add = [&](std::size_t limit, const auto& is_wanted) {
     for (const RequestRecord& request : journal | std::views::reverse)
       if (ids.size() < limit && is_wanted(request)) ids.insert(request.id);
   };
-  add(kRequestLinesMax - 2, [](const RequestRecord& request) { return request.fault.has_value(); });
+  add(kRequestLinesMax - 2,
+      [](const RequestRecord& request) { return request.fault || request.late_turn > 0; });
   add(ids.empty() ? kRequestLinesMax : std::min(ids.size() + 2, kRequestLinesMax),
       [](const RequestRecord& /*request*/) { return true; });
   std::vector<std::string> lines;
@@ -88,6 +92,62 @@ std::vector<std::string> fault_lines(const Session& session) {
   return lines;
 }
 
+// All requests, if there is no test or the journal has none of its requests.
+Journal requests_of(const Journal& journal, const std::optional<NamedTest>& test) {
+  Journal own;
+  for (const RequestRecord& request : journal)
+    if (test && request.id >= test->first_request && request.id < test->end_request)
+      own.push_back(request);
+  return own.empty() ? journal : own;
+}
+
+void add_races(const Journal& journal, const Races& races, Advice& advice, AppRun& run) {
+  if (const auto& race = races.stale_write) {
+    // A pause is the cause of the race that follows it.
+    const bool has_pause =
+        std::ranges::count(run.faults, AppFaultKind::pause_client, &AppFault::kind) > 0;
+    advice.sentences.insert(has_pause ? advice.sentences.end() : advice.sentences.begin(),
+                            race_advice(*race));
+    advice.requests.merge(race_requests(*race));
+    run.race_lines = race_lines(journal, *race);
+    run.race = RaceReport{
+        race->table, {{"read", *race->first}, {"change", *race->other}, {"write", *race->write}}};
+  }
+  if (const auto& race = races.late_response) {
+    advice.sentences.push_back(race_advice(*race));
+    advice.requests.merge(race_requests(*race));
+    if (run.race_lines.empty()) run.race_lines = race_lines(journal, *race);
+    run.late_response = RaceReport{race->table, {{"late", *race->first}, {"other", *race->other}}};
+  }
+}
+
+// Fills in the advice, the races and the requests to show.
+void explain_requests(Session& session, const Journal& journal, AppRun& run) {
+  Advice advice =
+      advise(journal, session.violation() ? Symptom::invariant_violated : Symptom::command_failed);
+  if (const auto& duplicate = session.features().duplicate()) {
+    advice.sentences.push_back(duplicate->advice);
+    advice.requests.insert(duplicate->request);
+  }
+  add_races(journal, find_races(journal, session.commits().history().comparison()), advice, run);
+  // Without other advice, the two columns say more than the list of requests.
+  if (run.race_lines.empty() || advice.sentences.size() > 1)
+    run.request_lines = relevant_requests(journal, advice.requests);
+  if (session.is_broken())
+    advice.sentences = {"This is one of Lockstep's own invariants. Please report it as a bug."};
+  run.advice = std::move(advice.sentences);
+  run.marked_requests = std::move(advice.requests);
+  if (!run.marked_requests.empty()) return;
+  for (const RequestRecord& request :
+       journal | std::views::reverse | std::views::take(kLastRequestsMarked))
+    run.marked_requests.insert(request.id);
+}
+
+std::string test_text(const NamedTest& test) {
+  if (!test.has_failed) return test.name + " had not ended";
+  return test.name + (test.error.empty() ? " failed" : " failed: " + test.error);
+}
+
 }  // namespace
 
 AppRun summarize_session(Session& session, const std::optional<Violation>& of_command) {
@@ -107,31 +167,10 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
   if (!run.violation) return run;
   run.signature = run.violation->rule + ": " +
                   (session.violation() ? session.commits().violated_invariant() : of_command->text);
-  Advice advice = advise(session.journal(), session.violation() ? Symptom::invariant_violated
-                                                                : Symptom::command_failed);
-  if (const auto& duplicate = session.features().duplicate()) {
-    advice.sentences.push_back(duplicate->advice);
-    advice.requests.insert(duplicate->request);
-  }
-  const std::optional<Race> race = find_race(session.journal());
-  // Without other advice, the two columns say more than the list of requests.
-  const bool lists_requests = !race || !advice.sentences.empty();
-  if (race) {
-    // A pause is the cause of the race that follows it.
-    const bool has_pause =
-        std::ranges::count(run.faults, AppFaultKind::pause_client, &AppFault::kind) > 0;
-    advice.sentences.insert(has_pause ? advice.sentences.end() : advice.sentences.begin(),
-                            race_advice(*race));
-    advice.requests.insert({race->read->id, race->change->id, race->write->id});
-    run.race_lines = race_lines(session.journal(), *race);
-    run.race_table = race->table;
-    run.race_requests = {{"read", *race->read}, {"change", *race->change}, {"write", *race->write}};
-  }
-  if (session.is_broken())
-    advice.sentences = {"This is one of Lockstep's own invariants. Please report it as a bug."};
-  run.advice = std::move(advice.sentences);
-  run.marked_requests = std::move(advice.requests);
-  if (lists_requests) run.request_lines = relevant_requests(session.journal(), run.marked_requests);
+  // An invariant ends the run at once, so it belongs to the current test and not to an earlier one.
+  run.test = session.violation() ? session.tests().current() : session.tests().culprit();
+  if (run.test) run.signature += " in " + run.test->name;
+  explain_requests(session, requests_of(session.journal(), run.test), run);
   run.fault_lines = fault_lines(session);
   ClientErrors errors;
   for (const RequestRecord& request : session.journal())
@@ -160,12 +199,14 @@ Warnings unused_faults(const Session& session) {
 
 std::string app_headline(const AppRun& run) {
   if (!run.violation) return fmt::format("seed {} passed", run.seed);
-  return fmt::format("seed {} failed at {} s: {}", run.seed, seconds_text(run.violation->when),
-                     run.violation->rule);
+  return fmt::format("seed {} failed at {} s: {}{}", run.seed, seconds_text(run.violation->when),
+                     run.violation->rule,
+                     run.test ? " in " + check::printable(run.test->name) : "");
 }
 
 std::string app_report(const AppRun& run, const ShrinkNotes& notes, std::string_view replay) {
   std::vector<std::string> lines{app_headline(run)};
+  if (run.test) add_labelled("test:", check::printable(test_text(*run.test)), lines);
   add_labelled("actual:", check::printable_lines(run.violation->text), lines);
   for (const std::string& sentence : run.advice) add_labelled("advice:", sentence, lines);
   const std::size_t faults = run.fault_lines.size();
@@ -175,8 +216,10 @@ std::string app_report(const AppRun& run, const ShrinkNotes& notes, std::string_
                               shown < faults ? fmt::format("; the last {} are", shown) : ""));
   lines.insert(lines.end(), run.fault_lines.end() - static_cast<std::ptrdiff_t>(shown),
                run.fault_lines.end());
+  const std::size_t holds = count_holds(run.schedule.order);
   if (run.schedule.clients > 1)
-    lines.push_back(fmt::format("order:  {} with {}{}{}", counted(run.schedule.clients, "client"),
+    lines.push_back(fmt::format("order:  {} with {}{}{}{}", counted(run.schedule.clients, "client"),
+                                holds > 0 ? counted(holds, "late response") + " and " : "",
                                 switches_text(count_switches(run.schedule.order)),
                                 notes.order.empty() ? "" : ", ", notes.order));
   if (!run.schedule.divergence.empty())

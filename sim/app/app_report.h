@@ -22,11 +22,16 @@ inline constexpr std::string_view kCommandFailed = "command failed";
 inline constexpr std::string_view kCheckFailed = "check failed";
 inline constexpr std::string_view kCommandTimedOut = "command timed out";
 
+struct RaceReport {
+  std::string table;
+  std::map<std::string, RequestRecord> requests;  // By role.
+};
+
 struct AppRun {
   std::uint64_t seed = 0;
   std::optional<Violation> violation = {};
-  // Two runs have failed in the same way if this is equal: the rule, and the name of the invariant
-  // or the exit status.
+  // Two runs have failed in the same way if this is equal: the rule, the name of the invariant or
+  // the exit status, and the test.
   std::string signature = {};
   std::vector<AppFault> faults = {};
   std::vector<ClientFault> client_faults = {};  // The same faults.
@@ -42,14 +47,15 @@ struct AppRun {
   std::shared_ptr<const Timeline> timeline = {};  // Only for --report.
 
   // These are filled in only for a failure.
+  std::optional<NamedTest> test = {};
   std::vector<std::string> advice = {};
   std::vector<std::string> fault_lines = {};
   std::vector<std::string> request_lines = {};
   std::vector<std::string> error_lines = {};
   std::set<std::uint64_t> marked_requests = {};
   std::vector<std::string> race_lines = {};
-  std::string race_table = {};
-  std::map<std::string, RequestRecord> race_requests = {};  // "read", "change" and "write".
+  std::optional<RaceReport> race = {};           // With the roles "read", "change" and "write".
+  std::optional<RaceReport> late_response = {};  // With the roles "late" and "other".
 
   // It had several clients, and their order can be replayed.
   [[nodiscard]] bool is_concurrent() const { return schedule.has_order && schedule.clients > 1; }

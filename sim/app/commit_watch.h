@@ -1,5 +1,5 @@
 // CommitWatch follows the committed log of a session. It notes in the journal which request each
-// commit came from, checks the user's invariants, and then frees the entry.
+// commit came from, checks the user's invariants, and then frees the entry or adds it to a history.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/app/clients/commit_history.h"
 #include "sim/app/clients/journal.h"
 #include "sim/workload/invariant_checker.h"
 #include "sim/world/world.h"
@@ -19,10 +20,11 @@ namespace lockstep::sim {
 class CommitWatch {
  public:
   // Precondition: the world has not started. It and `journal` outlive this object.
-  CommitWatch(World& world, Journal& journal, std::vector<SqlInvariant> invariants);
+  CommitWatch(World& world, Journal& journal, std::vector<SqlInvariant> invariants,
+              bool keeps_history);
 
   // The cluster begins at `index`, with a database that must satisfy the invariants too. `file`
-  // returns its bytes, and is called only if there are invariants.
+  // returns its bytes, and may be called for as long as this object exists.
   void start_from(LogIndex index, const std::function<std::string()>& file);
   // Call this after every event, before a node can drop an entry from its log.
   void poll();
@@ -32,6 +34,8 @@ class CommitWatch {
   [[nodiscard]] const std::string& violated_invariant() const { return violated_invariant_; }
   [[nodiscard]] Status all_were_checked() const { return checker_.all_were_checked(); }
   [[nodiscard]] const std::vector<std::string>& skipped() const { return checker_.skipped(); }
+  // Empty without `keeps_history`.
+  [[nodiscard]] const CommitHistory& history() const { return history_; }
   [[nodiscard]] LogIndex committed() const { return committed_; }
 
   // Called when a request is first executed as a write, inside the leader's step.
@@ -46,6 +50,8 @@ class CommitWatch {
   World& world_;
   Journal& journal_;
   InvariantChecker checker_;
+  bool keeps_history_;
+  CommitHistory history_;
   LogIndex committed_;
   // The IDs of the requests in each entry that is not committed yet.
   std::multimap<std::pair<LogIndex, Term>, std::uint64_t> proposals_;

@@ -15,6 +15,7 @@
 #include "base/duration.h"
 #include "sim/app/advice.h"
 #include "sim/check/history/printable.h"
+#include "sim/machine/trace_event.h"
 #include "sim/run/plan/fault_names.h"
 
 namespace lockstep::sim {
@@ -23,10 +24,12 @@ namespace {
 constexpr Duration kDefaultFaultLength = seconds(5);
 // Longer than idempotency keys are kept. No client is served meanwhile.
 constexpr Duration kAdvanceMax = std::chrono::hours(25);
+// Of a test's name, and of its error.
+constexpr std::size_t kTestTextBytesMax = 500;
 constexpr std::string_view kControlRoutes =
     "GET /status, and POST /kill_leader, /kill_follower, /kill, /partition, /stale_read, "
-    "/lose_response, /lose_request, /kill_in_request, /heal, /advance, /pause-faults and "
-    "/resume-faults";
+    "/lose_response, /lose_request, /kill_in_request, /heal, /advance, /pause-faults, "
+    "/resume-faults, /test, /begin-suite and /end-suite";
 
 api::Response control_response(unsigned status, const boost::json::object& body) {
   return {.status = status,
@@ -109,10 +112,40 @@ Result<std::string> inject_on_demand(Session& session, std::string_view command,
   return done;
 }
 
+Status report_test(Session& session, const api::QueryValues& query) {
+  TRY(expect_only(query, {"name", "phase", "error"}));
+  const std::string* const name = query.find("name");
+  const std::string* const phase = query.find("phase");
+  const std::string* const error = query.find("error");
+  if (name == nullptr || name->empty() || phase == nullptr)
+    return fail(Errc::invalid,
+                "/test needs a name and a phase, such as ?name=test_order&phase=run");
+  return session.tests().report(abbreviate(*name, kTestTextBytesMax), *phase,
+                                error != nullptr ? abbreviate(*error, kTestTextBytesMax) : "",
+                                session.requests() + 1);
+}
+
+Result<std::string> follow_tests(Session& session, std::string_view command,
+                                 const api::QueryValues& query) {
+  TestProgress& tests = session.tests();
+  const bool was_paused = tests.pauses_faults();
+  TRY(command == "test" ? report_test(session, query) : expect_only(query, {}));
+  if (command == "begin-suite") tests.begin_suite();
+  if (command == "end-suite") tests.end_suite();
+  if (!tests.pauses_faults()) return "the tests do not pause the seed's faults";
+  if (!was_paused) {
+    session.arm(std::nullopt);
+    session.heal();
+  }
+  return "the seed's faults are paused until a test runs";
+}
+
 Result<std::string> run_control_command(Session& session, std::string_view command,
                                         const api::QueryValues& query) {
   if (const auto kind = app_fault_kind(command); command == "kill" || (kind && !is_opt_in(*kind)))
     return inject_on_demand(session, current_fault_name(command), query);
+  if (command == "test" || command == "begin-suite" || command == "end-suite")
+    return follow_tests(session, command, query);
   if (command == "advance") {
     TRY(expect_only(query, {"by"}));
     if (!query.contains("by")) return fail(Errc::invalid, "/advance needs a time, such as ?by=2s");

@@ -103,17 +103,17 @@ class FaultShrinker {
   }
 
   bool drop_switches() {
-    const std::size_t before = count_switches(best_.schedule.order);
+    const std::size_t before = complexity(best_.schedule.order);
     is_serial_ = accept(best_.client_faults, Order{});
-    if (is_serial_) return count_switches(best_.schedule.order) < before;
+    if (is_serial_) return complexity(best_.schedule.order) < before;
     shrink_order(best_.schedule.order, [this](const Order& order) -> std::optional<Order> {
       std::optional<AppRun> run = fails_alike(best_.client_faults, order);
-      if (!run || count_switches(run->schedule.order) >= count_switches(best_.schedule.order))
+      if (!run || complexity(run->schedule.order) >= complexity(best_.schedule.order))
         return std::nullopt;
       best_ = std::move(*run);
       return best_.schedule.order;
     });
-    return count_switches(best_.schedule.order) < before;
+    return complexity(best_.schedule.order) < before;
   }
 
   std::optional<AppRun> fails_alike(const std::vector<ClientFault>& faults,

@@ -40,7 +40,7 @@ Swarm session_swarm(const SessionOptions& options) {
 Session::Session(SessionOptions options)
     : options_(std::move(options)),
       world_(options_.seed, session_swarm(options_), options_.events),
-      commits_(world_, journal_, options_.invariants) {
+      commits_(world_, journal_, options_.invariants, options_.keeps_commits) {
   commits_.on_proposed = [this](RequestRecord& record) { strike_write(record); };
   features_.attach(world_);
   if (const auto& database = options_.features.database)
@@ -150,6 +150,7 @@ std::uint64_t Session::submit(RequestRecord described, api::Request request, Rep
   deliver_due_requests();
   pause_before_request(described.client);
   RequestRecord& record = add_record(std::move(described));
+  if (record.turn > 0) describe_queries(request, record);
   if (record.place) {
     assign_place(record);
     begin_fault(record);
@@ -166,6 +167,7 @@ void Session::send(RequestRecord& record, api::Request request, Reply reply) {
   has_streams_ = has_streams_ || record.is_hrana;
   if (record.is_local_read) record.node = node_faults_.delayed().value_or(record.node);
   Machine& machine = world_.machine(record.node);
+  record.wall_time = machine.clock().wall();
   if (record.is_local_read && machine.running() && machine.node().applied().value < acknowledged_)
     record.missed_commit = acknowledged_;
   trace_request(record);
@@ -205,6 +207,7 @@ void Session::finish(std::uint64_t id) {
   Call call = std::move(calls_.extract(id).mapped());
   RequestRecord& record = *call.record;
   if (call.response) describe_effects(*call.response, record);
+  if (record.is_refused) record.committed_at = 0;
   if ((record.fault && drops_response(record.fault->kind)) ||
       (call.response && call.response->is_broken))
     call.response.reset();
@@ -223,6 +226,14 @@ void Session::finish(std::uint64_t id) {
   call.reply(record, std::move(call.response));
 }
 
+void Session::note_late_response(std::uint64_t id, std::uint64_t turn) {
+  RequestRecord* const record = find_request(journal_, id);
+  if (record == nullptr) return;
+  record->late_turn = turn;
+  world_.trace().emit(EventKind::client, "delivered", record->node, {{"op", id}});
+  if (options_.on_late_response) options_.on_late_response(*record);
+}
+
 // The writer is not known to belong to the lost stream while another client may have it.
 void Session::abandon_transaction() {
   const auto transaction = open_transaction();
@@ -236,6 +247,7 @@ void Session::abandon_transaction() {
 void Session::forget_clients() {
   streams_ = {};
   budget_ = {};
+  tests_.forget_open_tests();
   abandon_transaction();
 }
 
@@ -268,7 +280,7 @@ void Session::trace_request(const RequestRecord& record) {
                      {"op", record.id},
                      {"client", client},
                      {"route", record.route},
-                     {"sql", record.sql}};
+                     {"sql", record.sql.empty() ? "" : request_sql(record)}};
   if (record.outcome) fields.emplace_back("result", record.result);
   if (record.committed_at > 0) fields.emplace_back("index", record.committed_at);
   world_.trace().emit(EventKind::client,

@@ -22,6 +22,7 @@
 #include "sim/app/commit_watch.h"
 #include "sim/app/features.h"
 #include "sim/app/node_faults.h"
+#include "sim/app/test_progress.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -49,8 +50,11 @@ struct SessionOptions {
   std::optional<WallTime> start_time = {};
   // The caller moves virtual time, so the session adds no pauses between requests.
   bool follows_real_time = false;
+  // It keeps up to 64 MiB of commits, so that advice can compare rows.
+  bool keeps_commits = false;
   Trace::Sink events = {};
   std::function<void(const RequestRecord&)> on_finished = {};
+  std::function<void(const RequestRecord&)> on_late_response = {};
   std::function<void(const DemandedFault&)> on_demanded = {};
 };
 
@@ -80,6 +84,8 @@ class Session {
   // Call this before a client gets its response. If the request has the fault pause_client, lets
   // that time pass and returns true.
   bool pause_client(const RequestRecord& finished);
+  // The client of this finished request gets its response only now, at this position of the order.
+  void note_late_response(std::uint64_t id, std::uint64_t turn);
   // The delayed requests that are still on their way arrive now.
   void deliver_late_requests();
   // The application's processes have ended, with their transactions and their retries.
@@ -126,6 +132,7 @@ class Session {
   [[nodiscard]] const Streams& streams() const { return streams_; }
   [[nodiscard]] TimePoint now() const { return world_.now(); }
   [[nodiscard]] NodeFaults& node_faults() { return node_faults_; }
+  [[nodiscard]] TestProgress& tests() { return tests_; }
   [[nodiscard]] Features& features() { return features_; }
   [[nodiscard]] World& world() { return world_; }
 
@@ -183,6 +190,7 @@ class Session {
   RequestPlace place_;
   std::optional<RequestPlace> last_place_;  // Concurrent requests share a place, but not its fault.
   bool allows_faults_ = true;
+  TestProgress tests_;
   bool keeps_faults_ = false;
   std::optional<AppFault> armed_;
   std::vector<AppFault> injected_;

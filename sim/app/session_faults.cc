@@ -121,7 +121,8 @@ void Session::begin_fault(RequestRecord& record) {
   using enum AppFaultKind;
   if (armed_ && armed_->kind == lose_request)
     return note_armed_fault(record, "the request is lost");
-  if (std::exchange(last_place_, place_) == place_ || !allows_faults_) return;
+  if (std::exchange(last_place_, place_) == place_ || !allows_faults_ || tests_.pauses_faults())
+    return;
   const auto fault = fault_for(record);
   if (!fault) return;
   Result<std::string> effect = effect_on_request(*fault);

@@ -278,6 +278,11 @@ SessionOptions session_options(const AppOptions& options, std::uint64_t seed, co
       print_request(request, has_clients);
     };
   if (options.verbose) session.on_demanded = print_fault_on_demand;
+  if (options.verbose)
+    session.on_late_response = [](const RequestRecord& request) {
+      print_now(fmt::format("       client {} gets the response to {} only now\n", request.client,
+                            request_name(request)));
+    };
   return session;
 }
 
@@ -302,15 +307,15 @@ See docs/testing/applications.md.
 Runs COMMAND once for each seed, against a new simulated cluster with that seed's faults. COMMAND
 finds the cluster in LOCKSTEP_URL and LOCKSTEP_URLS, the control endpoint in LOCKSTEP_SIM_CONTROL,
 and the seed in LOCKSTEP_SIM_SEED. A seed fails if COMMAND does, or if an invariant is violated.
-The seed also orders the requests of COMMAND's threads and processes. The faults and the order of
-the lowest failing seed are shrunk, and reported with advice and a replay command.
+The seed also orders the requests and responses of COMMAND's threads and processes. The faults and
+the order of the lowest failing seed are shrunk, and reported with advice and a replay command.
 
   --seeds A..B           run seeds A to B
   --seed N               run one seed
   --jobs N               run N seeds at a time (default 1)
   --check COMMAND        run this shell command afterwards, without faults; it must succeed too
   --order ORDER          how concurrent requests are ordered: seed (default), serial, arrival, or
-                         as in a replay command, such as 1x3,2,1x2
+                         as in a replay command, such as 1x3,2,1x2 or 1h,2,1d
   --fail-fast            stop at the first failing seed
   --timeout S            fail a seed if COMMAND runs for more than S seconds (default 60)
   --shrink-limit S       begin no run for shrinking after S seconds (default 60); 0 turns it off

@@ -143,6 +143,7 @@ Result<AppRun> run_command_once(const AppOptions& options, std::uint64_t seed, F
   TRY_ASSIGN(const Ports ports, open_ports(options.nodes, options.port));
   SessionOptions settings = session_options(options, seed, ports);
   settings.faults = std::move(faults);
+  settings.keeps_commits = order.kind != OrderChoice::Kind::arrival;
   if (timeline != nullptr)
     settings.events = [timeline](const TraceEvent& event) { timeline->add(event); };
   Session session(std::move(settings));

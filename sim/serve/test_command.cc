@@ -43,6 +43,7 @@ constexpr std::size_t kDivergenceWarning = SIZE_MAX;
 constexpr unsigned kPermutationsMax = 6;
 
 // What repeats a concurrent failure. A worker sends it as the first two lines of its diagnosis.
+// The third line is the name of the failing test.
 struct Recording {
   std::string faults = {};
   std::string order = {};  // Empty if the seed alone repeats the failure.
@@ -74,9 +75,9 @@ Result<AppRun> run_permuted(OrderChoice order, const Run& run_once) {
   return run;
 }
 
-boost::json::object race_json(const AppRun& run) {
-  boost::json::object race{{"table", check::printable(run.race_table)}};
-  for (const auto& [role, request] : run.race_requests)
+boost::json::object race_json(const RaceReport& report) {
+  boost::json::object race{{"table", check::printable(report.table)}};
+  for (const auto& [role, request] : report.requests)
     race[role] = boost::json::object{{"client", request.client},
                                      {"request", place_text(*request.place)},
                                      {"sql", check::printable(request.sql)}};
@@ -143,7 +144,8 @@ class TestCommand {
     if (!run->violation) return report;
     const Recording recording = recording_of(*run);
     report.diagnosis =
-        fmt::format("{}\n{}\n{}", recording.faults, recording.order,
+        fmt::format("{}\n{}\n{}\n{}", recording.faults, recording.order,
+                    run->test ? check::printable(run->test->name) : "",
                     app_report(*run, {.faults = "not shrunk"}, replay_command(seed, recording)));
     return report;
   }
@@ -159,9 +161,6 @@ class TestCommand {
       results_.passed.push_back(report.seed);
       return true;
     }
-    const AppRun brief{.seed = report.seed, .violation = report.violation};
-    if (!options_.json && !sweep_.single) fmt::print("{}\n", app_headline(brief));
-    std::fflush(stdout);
     // A worker that crashed has sent no report of its own.
     const bool crashed = report.diagnosis.empty();
     if (crashed) crashed_.insert(report.seed);
@@ -169,6 +168,11 @@ class TestCommand {
     Recording& recording = recordings_[report.seed];
     recording.faults = take_line(diagnosis);
     recording.order = take_line(diagnosis);
+    AppRun brief{.seed = report.seed, .violation = report.violation};
+    if (std::string test = take_line(diagnosis); !test.empty())
+      brief.test = NamedTest{.name = tests_[report.seed] = std::move(test)};
+    if (!options_.json && !sweep_.single) fmt::print("{}\n", app_headline(brief));
+    std::fflush(stdout);
     results_.failed[report.seed] = {
         .violation = *report.violation,
         .hash = report.hash,
@@ -231,6 +235,8 @@ class TestCommand {
                            .order = recording_of(shrunk.run).order};
     failed.violation = *shrunk.run.violation;
     failed.hash = shrunk.run.hash;
+    tests_.erase(seed);
+    if (shrunk.run.test) tests_[seed] = check::printable(shrunk.run.test->name);
     failed.report = app_report(shrunk.run, shrunk.notes, replay_of(seed));
     return write_page(shrunk.run, failed.report);
   }
@@ -271,18 +277,23 @@ class TestCommand {
     return results_.failed.empty() ? summary : summary + results_.failed.begin()->second.report;
   }
 
-  // The document of an ordinary sweep, with the requests, and the shrunk failure's faults, advice,
-  // order and race.
+  // The document of an ordinary sweep, with the requests, each failure's test, and the shrunk
+  // failure's faults, advice, order and races.
   [[nodiscard]] std::string json() const {
     boost::json::object document = boost::json::parse(results_json(results_, sweep_)).as_object();
     document["requests"] = requests();
+    for (boost::json::value& failure : document["failures"].as_array())
+      if (const auto test = tests_.find(failure.at("seed").to_number<std::uint64_t>());
+          test != tests_.end())
+        failure.as_object()["test"] = test->second;
     if (shrunk_) {
       boost::json::object& failure = document["failures"].as_array().front().as_object();
       // Every release accepts this spelling for --faults.
       failure["faults"] = hyphenated(faults_text(shrunk_->faults));
       failure["advice"] = boost::json::array(shrunk_->advice.begin(), shrunk_->advice.end());
       if (shrunk_->is_concurrent()) failure["order"] = order_text(shrunk_->schedule.order);
-      if (!shrunk_->race_lines.empty()) failure["race"] = race_json(*shrunk_);
+      if (shrunk_->race) failure["race"] = race_json(*shrunk_->race);
+      if (shrunk_->late_response) failure["late_response"] = race_json(*shrunk_->late_response);
     }
     return boost::json::serialize(document) + "\n";
   }
@@ -293,6 +304,7 @@ class TestCommand {
   std::set<std::uint64_t> crashed_;
   Status error_;
   std::map<std::uint64_t, Recording> recordings_;  // Of the failed seeds.
+  std::map<std::uint64_t, std::string> tests_;     // The failing test of each seed that names one.
   unsigned permutation_ = 0;                       // With which the failure was repeated.
   std::optional<AppRun> shrunk_;
 };

@@ -1,11 +1,14 @@
 // Tests what the simulator infers from an application's requests: tables, races and retries.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
 
 #include "sim/app/clients/race.h"
 #include "sim/app/clients/retry_budget.h"
 #include "sim/app/clients/streams.h"
+#include "sim/app/clients/unretried.h"
+#include "sim/app/test_progress.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {
@@ -38,7 +41,7 @@ TEST(SqlAccess, follows_transactions_and_ignores_values) {
 class History {
  public:
   RequestRecord& add(ClientId client, const std::string& sql) {
-    const std::string baton = std::to_string(client);
+    const std::string baton = batons_[client];
     RequestRecord& request = journal.emplace_back(describe_request(
         {.method = "POST",
          .target = "/v2/pipeline",
@@ -46,7 +49,7 @@ class History {
          .body = R"({"baton": ")" + baton + R"(", "requests": [{"sql": ")" + sql + "\"}]}"}));
     request.id = request.turn = journal.size();
     request.client = client;
-    request.next_baton = baton;
+    request.next_baton = batons_[client] = std::to_string(request.id);
     request.outcome = check::Outcome::ok;
     request.changes_rows = !request.access.writes.empty();
     streams_.begin(request);
@@ -56,10 +59,28 @@ class History {
     return request;
   }
 
+  // The client loses its stream with this request.
+  void add_failure(ClientId client, const std::string& sql) {
+    add(client, sql).outcome = check::Outcome::fail;
+    batons_.erase(client);
+  }
+
+  // Every commit changes the rows of every read, except for that with the ID `unaffected`.
+  [[nodiscard]] std::optional<Race> race(std::uint64_t unaffected = 0) const {
+    const auto compare = [unaffected](std::span<const RequestRecord* const> reads, std::uint64_t) {
+      std::vector<RowsChanged> answers;
+      for (const RequestRecord* read : reads)
+        answers.push_back(read->id == unaffected ? RowsChanged::no : RowsChanged::yes);
+      return answers;
+    };
+    return find_races(journal, compare).stale_write;
+  }
+
   Journal journal;
 
  private:
   Streams streams_;
+  std::map<ClientId, std::string> batons_;
 };
 
 TEST(Race, is_a_commit_between_a_read_and_a_write) {
@@ -68,14 +89,14 @@ TEST(Race, is_a_commit_between_a_read_and_a_write) {
   history.add(2, "UPDATE t SET n = 1");
   history.add(1, "SELECT n\\nFROM\\tt");
   history.add(2, "COMMIT");
-  EXPECT_FALSE(find_race(history.journal));
+  EXPECT_FALSE(history.race());
   history.add(1, "UPDATE t SET n = 1");
-  const auto race = find_race(history.journal);
+  const auto race = history.race();
   ASSERT_TRUE(race);
-  EXPECT_EQ(race->read->id, 3U);
-  EXPECT_EQ(race->change->id, 4U);
+  EXPECT_EQ(race->first->id, 3U);
+  EXPECT_EQ(race->other->id, 4U);
   history.journal.back().changes_rows = false;
-  EXPECT_FALSE(find_race(history.journal));
+  EXPECT_FALSE(history.race());
 }
 
 TEST(Race, is_not_a_read_in_the_writes_transaction_or_one_that_was_repeated) {
@@ -86,8 +107,65 @@ TEST(Race, is_not_a_read_in_the_writes_transaction_or_one_that_was_repeated) {
     history.add(2, "UPDATE t SET n = 1");
     if (!in_transaction) history.add(1, "SELECT n FROM t");
     history.add(1, "UPDATE t SET n = 2");
-    EXPECT_FALSE(find_race(history.journal));
+    EXPECT_FALSE(history.race());
   }
+}
+
+TEST(Race, is_with_the_read_whose_rows_changed) {
+  History history;
+  history.add(1, "SELECT n FROM t WHERE id = 1");
+  history.add(1, "SELECT n FROM t WHERE id = 2");
+  history.add(2, "UPDATE t SET n = 1 WHERE id = 1");
+  history.add(1, "UPDATE t SET n = 2 WHERE id = 1");
+  EXPECT_EQ(history.race(2).value().first->id, 1U);
+}
+
+TEST(Unretried, is_a_lost_transaction_until_one_like_it_commits) {
+  History history;
+  history.add(1, "BEGIN; UPDATE t SET n = 1");
+  history.add_failure(1, "COMMIT");
+  history.add(1, "BEGIN; UPDATE t SET n = 1");
+  history.add(1, "ROLLBACK");
+  history.add(1, "DROP TABLE other");
+  const Unretried work = find_unretried(history.journal).value();
+  EXPECT_TRUE(work.is_transaction);
+  EXPECT_EQ(work.first->id, 1U);
+  EXPECT_EQ(work.failed->id, 2U);
+  history.add(1, "PRAGMA foreign_keys = ON; BEGIN; UPDATE t SET n = 2");
+  history.add(1, "COMMIT");
+  EXPECT_FALSE(find_unretried(history.journal));
+}
+
+TEST(Unretried, is_not_a_failed_rollback_or_the_commit_after_reads) {
+  History history;
+  history.add(1, "BEGIN; UPDATE t SET n = 1");
+  history.add_failure(1, "ROLLBACK");
+  history.add(1, "BEGIN; SELECT n FROM t");
+  history.add_failure(1, "COMMIT");
+  EXPECT_FALSE(find_unretried(history.journal));
+  history.add_failure(1, "DELETE FROM t");
+  history.add(1, "DROP TABLE t");
+  EXPECT_EQ(find_unretried(history.journal).value().failed->id, 5U);
+}
+
+TEST(TestProgress, pauses_faults_while_any_test_is_in_its_setup_and_keeps_the_first_failure) {
+  TestProgress tests;
+  const auto pauses_after = [&tests](const char* name, const char* phase, std::uint64_t request) {
+    EXPECT_TRUE(tests.report(name, phase, "", request));
+    return tests.pauses_faults();
+  };
+  EXPECT_TRUE(pauses_after("a", "setup", 3));
+  EXPECT_TRUE(pauses_after("b", "run", 4));
+  EXPECT_FALSE(pauses_after("a", "run", 5));
+  EXPECT_EQ(tests.culprit().value().name, "b");
+  EXPECT_FALSE(pauses_after("a", "failed", 7));
+  EXPECT_FALSE(pauses_after("b", "failed", 9));
+  const NamedTest first = tests.culprit().value();
+  EXPECT_EQ(std::tuple(first.name, first.first_request, first.end_request),
+            std::tuple("a", 3U, 7U));
+  tests.begin_suite();
+  EXPECT_TRUE(tests.pauses_faults());
+  EXPECT_FALSE(tests.report("c", "soon", "", 9));
 }
 
 TEST(RetryBudget, is_not_renewed_by_another_clients_success) {

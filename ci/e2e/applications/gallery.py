@@ -35,6 +35,7 @@ class Program:
 PROGRAMS = [
     Program("../transfer.py", "applied twice"),
     Program("lost_update.py", "make the write conditional"),
+    Program("stale_cache.py", "A response arrived after a newer one"),
     Program("check_then_insert", "put the check and the insert into one transaction"),
     Program("expired_lease.py", "stood still", ("--faults", "all,pause_client")),
     Program("late_attempt.py", "after its client had given up",

@@ -8,6 +8,7 @@
 #include <utility>
 #include <variant>
 
+#include "api/hrana/pipeline.h"
 #include "api/http/params.h"
 #include "api/http/url.h"
 #include "api/json/json_request.h"
@@ -27,6 +28,7 @@ constexpr std::size_t kResultBytesShown = 60;
 // The errors of a whole request are short, so longer responses are not searched for them.
 constexpr std::size_t kErrorResponseBytesMax = 16U << 10U;
 constexpr std::size_t kRequestTextBytes = 4U << 10U;
+constexpr std::size_t kQueryBodyBytesMax = 16U << 10U;
 constexpr std::size_t kStatementsScannedMax = 1'000;
 
 // docs/guide/consistency.md and transactions.md list these errors.
@@ -165,7 +167,37 @@ bool counts_a_row(std::string_view json, std::string_view counter) {
   return false;
 }
 
+// For the routes below /db.
+std::string command_in(const api::Request& request, const api::Params& params) {
+  return api::parse_statements(request.body, {})
+      .value_or(api::single_statement(params.q.value_or(request.body), {}));
+}
+
 }  // namespace
+
+void describe_queries(const api::Request& request, RequestRecord& record) {
+  if (record.access.reads.empty() || !record.access.writes.empty() ||
+      request.body.size() > kQueryBodyBytesMax)
+    return;
+  const api::Target target = api::parse_target(request.target).value_or(api::Target{});
+  if (!record.is_hrana) {
+    record.queries = {
+        command_in(request, api::parse_params(target.raw_query).value_or(api::Params{}))};
+    return;
+  }
+  using api::hrana::Endpoint;
+  const Endpoint endpoint = target.path == "/v3/cursor"    ? Endpoint::cursor
+                            : target.path == "/v1/execute" ? Endpoint::v1_execute
+                            : target.path == "/v1/batch"   ? Endpoint::v1_batch
+                                                           : Endpoint::pipeline;
+  const auto pipeline = api::hrana::parse_pipeline(request.body, endpoint);
+  if (!pipeline || pipeline->uses_stored_sql) return;
+  for (const api::hrana::Operation& operation : pipeline->operations)
+    for (const api::hrana::Step& step : operation.steps)
+      if (!is_preamble(wire::first_sql_of(step.command)) &&
+          first_keyword(wire::first_sql_of(step.command)) != "COMMIT")
+        record.queries.push_back(step.command);
+}
 
 std::string request_text(const api::Request& request, std::string_view baton) {
   const auto [before, after] = around_baton(request.body, baton);
@@ -180,6 +212,8 @@ void describe_effects(const api::Response& response, RequestRecord& record) {
   if (record.is_hrana) {
     record.next_baton = baton_in(response.body);
     record.is_conflict = body.contains("SQLITE_BUSY");
+    record.is_refused = record.access.work_count == 1 && record.transaction == 0 &&
+                        body.contains(R"("code":"SQLITE_)");
     record.returned = hrana_values(body);
   } else if (skip_to_member(body, "values") || skip_to_member(body, "rows")) {
     record.returned = on_one_line(body.substr(0, body.find("]}") + 1), kValueBytesShown);
@@ -195,11 +229,13 @@ StatementsSummary summarize_commands(const std::vector<std::string>& commands) {
   RunningHash hash;
   RunningHash shape;
   bool shows_write = false;
+  std::size_t count = 0;
   for (const std::string& bytes : commands) {
     const auto command = wire::decode_command(bytes);
     if (!command) continue;
     for (const wire::Statement& statement : command->statements) {
       std::vector<std::string> values;
+      if (++count <= kStatementsScannedMax) summary.access.add(statement.sql);
       hash.add(statement.sql);
       shape.add(without_literals(statement.sql));
       for (const wire::Parameter& parameter : statement.parameters)
@@ -240,13 +276,8 @@ RequestRecord describe_request(const api::Request& request) {
   if (!has_statements) return record;
   record.is_queued = params.queue;
   record.is_local_read = params.level == api::Level::none && !path.starts_with("/db/execute");
-  const std::string command =
-      api::parse_statements(request.body, {})
-          .value_or(api::single_statement(params.q.value_or(request.body), {}));
-  if (const auto decoded = wire::decode_command(command))
-    for (std::size_t count = 0; const wire::Statement& statement : decoded->statements)
-      if (++count <= kStatementsScannedMax) record.access.add(statement.sql);
-  StatementsSummary summary = summarize_commands({command});
+  StatementsSummary summary = summarize_commands({command_in(request, params)});
+  record.access = std::move(summary.access);
   record.fingerprint = summary.fingerprint;
   record.sql = std::move(summary.sql);
   return record;
@@ -279,6 +310,12 @@ std::string request_name(const RequestRecord& record) {
   return record.place ? "request " + place_text(*record.place) : check::printable(record.route);
 }
 
+std::string request_sql(const RequestRecord& record) {
+  if (record.sql.empty()) return record.route;
+  return record.arguments.empty() ? record.sql
+                                  : fmt::format("{} [{}]", record.sql, record.arguments);
+}
+
 std::string request_line(const RequestRecord& record, bool shows_client) {
   std::string line =
       fmt::format("{:>6} {:>10} {}n{} {}", record.place ? place_text(*record.place) : "",
@@ -288,6 +325,7 @@ std::string request_line(const RequestRecord& record, bool shows_client) {
   if (!record.sql.empty()) line += " " + record.sql;
   line += " -> " + (record.outcome ? record.result : "in progress");
   if (record.late_copy_of > 0) line += ", arrived late";
+  if (record.late_turn > 0) line += ", delivered late";
   if (record.committed_at > 0) line += fmt::format(", committed at index {}", record.committed_at);
   if (record.missed_commit > 0) line += fmt::format(", without index {}", record.missed_commit);
   return check::printable(line);

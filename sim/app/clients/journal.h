@@ -39,12 +39,17 @@ struct RequestRecord {
   // proposed.
   std::uint64_t shape = 0;
 
-  ClientId client = 0;        // 0 for what the cluster sends to the application.
-  std::uint64_t turn = 0;     // Its position in the order, from 1; 0 if it was not ordered.
+  ClientId client = 0;     // 0 for what the cluster sends to the application.
+  std::uint64_t turn = 0;  // Its position in the order, from 1; 0 if it was not ordered.
+  std::uint64_t late_turn =
+      0;                      // The position at which its response was delivered, if that was held.
   RequestPlace own_place;     // Like `place`, but among the requests of its client.
   std::uint64_t content = 0;  // A hash of its target and body, without the baton.
   SqlAccess access;
   std::string arguments;  // The first values of a Hrana request.
+  // The statements of an ordered read as wire::Commands, unless they are long, and their time.
+  std::vector<std::string> queries;
+  WallTime wall_time{};
   std::string baton;
   std::string next_baton;
   std::uint64_t transaction = 0;   // The ID of the request that began its transaction, or 0.
@@ -59,6 +64,7 @@ struct RequestRecord {
   std::string result;                     // What the client saw.
   std::string returned;  // The first values of the response, even if that was lost.
   bool changes_rows = false;
+  bool is_refused = false;  // Its only statement failed, so its entry can hold nothing but its key.
   bool is_conflict = false;         // A statement failed because of another transaction.
   TableNames published;             // The tables whose changes it made visible to other clients.
   bool is_proposed = false;         // A leader has executed it as a write.
@@ -73,6 +79,8 @@ using Journal = std::deque<RequestRecord>;
 
 // Fills in what the request itself says.
 RequestRecord describe_request(const api::Request& request);
+// Fills in `queries`, if the request only reads.
+void describe_queries(const api::Request& request, RequestRecord& record);
 // The beginning of the target and the body, without `baton`.
 std::string request_text(const api::Request& request, std::string_view baton);
 // Fills in what the cluster's response says about the statements, before a fault can drop it.
@@ -84,12 +92,15 @@ struct StatementsSummary {
   std::uint64_t fingerprint = 0;
   std::uint64_t shape = 0;
   std::string sql;  // As in RequestRecord.
+  SqlAccess access;
 };
 // Of encoded wire::Commands. The summary shows the first statement that is not a SELECT or BEGIN.
 StatementsSummary summarize_commands(const std::vector<std::string>& commands);
 
 // "request 7.2", or the route of a request without SQL.
 std::string request_name(const RequestRecord& record);
+// Its statement and values, or the route of a request without SQL.
+std::string request_sql(const RequestRecord& record);
 // One printable line without its end.
 std::string request_line(const RequestRecord& record, bool shows_client = false);
 

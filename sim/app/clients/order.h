@@ -13,15 +13,28 @@ namespace lockstep::sim {
 
 // Counts an application's concurrent threads of requests, from 1.
 using ClientId = std::uint32_t;
-// The client of each request.
-using Order = std::vector<ClientId>;
+
+struct Turn {
+  enum class Kind : std::uint8_t {
+    request,  // The client's request is executed, and its response is delivered.
+    hold,     // The request is executed, and its response is held.
+    deliver,  // The client gets the response that was held.
+  };
+  ClientId client = 0;
+  Kind kind = Kind::request;
+  friend bool operator==(const Turn&, const Turn&) = default;
+};
+using Order = std::vector<Turn>;
 
 // A longer order is not recorded. At this length, its text still fits into one argument.
 inline constexpr std::size_t kOrderRequestsMax = 20'000;
 
 // How often the client changes.
 std::size_t count_switches(const Order& order);
-// "1x3,2,1x2" for three requests of client 1, one of client 2, and two more of client 1. The empty
+// How many responses are held.
+std::size_t count_holds(const Order& order);
+// "1x3,2,1x2" for three requests of client 1, one of client 2, and two more of client 1. In
+// "1h,2,1d", the response to client 1 is held, and delivered after that to client 2. The empty
 // order is "serial".
 std::string order_text(const Order& order);
 

@@ -16,7 +16,7 @@ namespace {
 std::vector<std::ptrdiff_t> run_starts(const Order& order) {
   std::vector<std::ptrdiff_t> starts;
   for (std::size_t i = 0; i <= order.size(); ++i)
-    if (i == 0 || i == order.size() || order[i] != order[i - 1])
+    if (i == 0 || i == order.size() || order[i].client != order[i - 1].client)
       starts.push_back(static_cast<std::ptrdiff_t>(i));
   return starts;
 }
@@ -31,10 +31,26 @@ Order with_range_dropped(Order order, std::ptrdiff_t first, std::ptrdiff_t end) 
 Order with_range_grouped(Order order, std::ptrdiff_t first, std::ptrdiff_t end) {
   std::map<ClientId, std::size_t> ranks;
   for (auto each = order.begin() + first; each != order.begin() + end; ++each)
-    ranks.emplace(*each, ranks.size());
-  std::ranges::sort(order.begin() + first, order.begin() + end, {},
-                    [&ranks](ClientId client) { return ranks.at(client); });
+    ranks.emplace(each->client, ranks.size());
+  std::ranges::stable_sort(order.begin() + first, order.begin() + end, {},
+                           [&ranks](const Turn& turn) { return ranks.at(turn.client); });
   return order;
+}
+
+// The holds with the numbers [first, end) become plain requests, and lose their deliveries.
+Order with_holds_dropped(const Order& order, std::size_t first, std::size_t end) {
+  Order rest;
+  std::set<ClientId> dropped;
+  std::size_t number = 0;
+  for (Turn turn : order) {
+    if (dropped.erase(turn.client) > 0 && turn.kind == Turn::Kind::deliver) continue;
+    if (turn.kind == Turn::Kind::hold && number++ >= first && number <= end) {
+      turn.kind = Turn::Kind::request;
+      dropped.insert(turn.client);
+    }
+    rest.push_back(turn);
+  }
+  return rest;
 }
 
 class OrderShrinker {
@@ -42,9 +58,10 @@ class OrderShrinker {
   OrderShrinker(Order order, const OrderTrial& trial) : best_(std::move(order)), trial_(trial) {}
 
   Order shrink() {
-    for (std::size_t before = runs() + 1; runs() < before;) {
-      before = runs();
-      for (std::size_t size = before; size > 0; size = size <= 4 ? size - 1 : (size + 1) / 2)
+    for (std::size_t before = complexity(best_) + 1; complexity(best_) < before;) {
+      before = complexity(best_);
+      drop_holds();
+      for (std::size_t size = runs(); size > 0; size = size <= 4 ? size - 1 : (size + 1) / 2)
         sweep(size);
     }
     return std::move(best_);
@@ -52,6 +69,17 @@ class OrderShrinker {
 
  private:
   [[nodiscard]] std::size_t runs() const { return count_switches(best_) + 1; }
+
+  // Tries all holds, then halves, and so on, from the back.
+  void drop_holds() {
+    for (std::size_t size = count_holds(best_); size > 0; size = size == 1 ? 0 : (size + 1) / 2) {
+      for (std::size_t end = count_holds(best_); end > 0;) {
+        const std::size_t first = end - std::min(end, size);
+        accept(with_holds_dropped(best_, first, end));
+        end = std::min(first, count_holds(best_));
+      }
+    }
+  }
 
   // Tries ranges of `size` runs, from the back. Short ranges overlap.
   void sweep(std::size_t size) {

@@ -1,6 +1,7 @@
 #include "sim/app/clients/sql_access.h"
 
 #include <algorithm>
+#include <array>
 #include <cctype>
 #include <cstddef>
 #include <span>
@@ -15,6 +16,9 @@ namespace {
 constexpr std::size_t kScannedBytesMax = 64U << 10U;
 constexpr std::size_t kTablesMax = 16;
 constexpr std::size_t kWordBytesMax = 64;
+
+constexpr auto kControlVerbs = std::to_array<std::string_view>(
+    {"begin", "commit", "end", "rollback", "savepoint", "release", "pragma"});
 
 using Words = std::vector<std::string>;
 
@@ -61,8 +65,13 @@ void add_statement(const Words& words, SqlAccess& access) {
   const std::string& verb = words.front();
   const auto has = [&words](std::string_view word) { return std::ranges::count(words, word) > 0; };
   if (verb == "begin") access.leaves_transaction = true;
-  if (verb == "commit" || verb == "end" || (verb == "rollback" && !has("to")))
+  if (verb == "commit" || verb == "end" || (verb == "rollback" && !has("to"))) {
     access.leaves_transaction = false;
+    access.rolls_back = verb == "rollback";
+  }
+  if (std::ranges::count(kControlVerbs, std::string_view(verb)) == 0 && ++access.work_count == 1)
+    for (const std::string& word : words)
+      if (word != ".") access.work_shape = hash64(word, access.work_shape);
   if (verb == "create" || verb == "drop" || verb == "alter" || verb == "savepoint" ||
       (verb == "begin" && (has("immediate") || has("exclusive")))) {
     access.takes_writer = true;

@@ -50,8 +50,12 @@ bool Scheduler::is_paced() const {
 }
 
 bool Scheduler::is_liveness_check(const api::Request& request, Duration real_now) const {
-  return is_ordering_ && request.method == "GET" &&
-         (request.target == "/v2" || request.target == "/v3") &&
+  if (!is_ordering_ || request.method != "GET") return false;
+  // Only drivers send this header. An application's own request for /health is ordered.
+  if (request.target == "/health")
+    return std::ranges::any_of(
+        request.headers, [](const auto& header) { return header.first == "x-lockstep-options"; });
+  return (request.target == "/v2" || request.target == "/v3") &&
          std::ranges::any_of(entries_, [real_now](const auto& each) {
            return real_now - each.second.since > kLivenessCheckAfter;
          });
@@ -76,7 +80,8 @@ Scheduler::Ticket Scheduler::arrive(std::size_t node, std::uint64_t connection,
 void Scheduler::give_up(Ticket ticket, Duration real_now) {
   const auto entry = entries_.find(ticket);
   if (entry == entries_.end()) return;
-  if (entry->second.state == State::held && real_now - entry->second.since > kTimeSlice)
+  const bool waits = entry->second.state == State::held || entry->second.state == State::withheld;
+  if (waits && real_now - entry->second.since > kTimeSlice)
     hold_limit_ = std::min(hold_limit_, (real_now - entry->second.since) / 2);
   if (entry->second.state != State::delayed) return;
   names_.end_timeout(entry->second.record.client);
@@ -88,7 +93,8 @@ void Scheduler::disconnect(Ticket ticket) {
   if (entry == entries_.end()) return;
   const ClientId client = entry->second.record.client;
   const State state = entry->second.state;
-  if (state == State::open || state == State::finished)
+  if (state == State::withheld) strategy_.note_delivery(client);
+  if (state == State::open || state == State::finished || state == State::withheld)
     session_.disconnect(entry->second.record.id);
   if (state != State::arrived && state != State::delayed) names_.begin_timeout(client);
   if (state != State::arrived) names_.end_timeout(client);
@@ -139,12 +145,13 @@ bool Scheduler::lets_newest_run() const {
          session_.now() - newest_sent_ < kBlockedAfter;
 }
 
-ClientId Scheduler::overdue(Duration real_now) const {
-  if (position_ < options_.order.order.size()) return 0;
+std::optional<Scheduler::Ticket> Scheduler::overdue(Duration real_now) const {
+  if (position_ < options_.order.order.size()) return std::nullopt;
   for (const auto& [ticket, entry] : entries_)
-    if (entry.state == State::held && real_now - entry.since > hold_limit_)
-      return entry.record.client;
-  return 0;
+    if ((entry.state == State::held || entry.state == State::withheld) &&
+        real_now - entry.since > hold_limit_)
+      return ticket;
+  return std::nullopt;
 }
 
 Scheduler::Wait Scheduler::prepare(Duration real_now) {
@@ -152,8 +159,10 @@ Scheduler::Wait Scheduler::prepare(Duration real_now) {
   if (!is_ordering_ || entries_.size() == count(State::delayed)) return Wait::none;
   const Order& order = options_.order.order;
   const ClientId expected = names_.expected();
-  const bool chooses = count(State::held) > 0 && count(State::finished) == 0 && !lets_newest_run();
-  const ClientId next = chooses && position_ < order.size() ? order[position_] : 0;
+  const bool chooses = waiting() > 0 && count(State::finished) == 0 && !lets_newest_run();
+  const bool names_request =
+      position_ < order.size() && order[position_].kind != Turn::Kind::deliver;
+  const ClientId next = chooses && names_request ? order[position_].client : 0;
   if (next != 0 && (expected == 0 || expected == next)) {
     if (names_.is_timing_out(next)) return Wait::timeout;
     if (options_.order.kind == OrderChoice::Kind::replay && divergence_.empty() &&
@@ -162,7 +171,7 @@ Scheduler::Wait Scheduler::prepare(Duration real_now) {
       return Wait::replayed;
     }
   }
-  if (expected == 0 || overdue(real_now) != 0) return Wait::none;
+  if (expected == 0 || overdue(real_now)) return Wait::none;
   return names_.may_retry(expected) ? Wait::retry : Wait::successor;
 }
 
@@ -174,46 +183,89 @@ void Scheduler::stop_waiting(Wait wait) {
 void Scheduler::diverge(const std::string& how) {
   if (options_.order.kind == OrderChoice::Kind::replay && divergence_.empty())
     divergence_ = fmt::format("after {} requests, the order names client {}, {}", position_,
-                              options_.order.order.at(position_), how);
+                              options_.order.order.at(position_).client, how);
 }
 
-// Returns 0 if the order does not decide.
-ClientId Scheduler::follow_order() {
+// Returns the end if the order does not decide.
+Scheduler::Entries::iterator Scheduler::follow_order() {
   for (const Order& order = options_.order.order; position_ < order.size(); ++position_) {
-    const ClientId next = order[position_];
-    if (entry_of(next, State::held) != entries_.end()) return order[position_++];
+    const auto [next, kind] = order[position_];
+    // A client sends no request before it has its response, so any turn of its own delivers that.
+    if (const auto entry = entry_of(next, State::withheld); entry != entries_.end()) {
+      if (kind == Turn::Kind::deliver) ++position_;
+      return entry;
+    }
+    if (kind == Turn::Kind::deliver) {
+      diverge("which had no held response");
+      continue;
+    }
+    if (const auto entry = entry_of(next, State::held); entry != entries_.end()) {
+      entry->second.must_hold = kind == Turn::Kind::hold;
+      ++position_;
+      return entry;
+    }
     diverge(names_.is_busy(next) ? "whose previous request was still open"
                                  : "which sent no request");
     if (next > names_.count() || names_.is_busy(next)) break;
   }
-  return 0;
+  return entries_.end();
 }
 
-ClientId Scheduler::choose(Duration real_now) {
-  if (const ClientId client = follow_order()) return client;
+bool Scheduler::has_writer(const std::string& baton) const {
+  const Streams::Stream* const stream = session_.streams().find(baton);
+  return stream != nullptr && stream->has_writer;
+}
+
+Scheduler::Entries::iterator Scheduler::choose(Duration real_now) {
+  if (const auto entry = follow_order(); entry != entries_.end()) return entry;
   std::vector<const RequestRecord*> held;
   std::vector<const RequestRecord*> with_writer;
   for (const auto& [ticket, entry] : entries_) {
-    if (entry.state != State::held) continue;
-    held.push_back(&entry.record);
-    const Streams::Stream* const stream = session_.streams().find(entry.record.baton);
-    if (stream != nullptr && stream->has_writer) with_writer.push_back(&entry.record);
+    if (entry.state == State::held || entry.state == State::withheld) held.push_back(&entry.record);
+    if (entry.state == State::held && has_writer(entry.record.baton))
+      with_writer.push_back(&entry.record);
   }
   // Time passes for a waiting request, and would make the writer's transaction expire.
   if (session_.has_open_requests() && !with_writer.empty())
     held = std::move(with_writer);
-  else if (const ClientId client = overdue(real_now))
-    return client;
+  else if (const auto ticket = overdue(real_now))
+    return entries_.find(*ticket);
   std::ranges::sort(held, {}, &RequestRecord::client);
-  return strategy_.choose(held);
+  const ClientId client = strategy_.choose(held);
+  const auto entry = entry_of(client, State::withheld);
+  return entry != entries_.end() ? entry : entry_of(client, State::held);
+}
+
+void Scheduler::note_turn(Turn turn) {
+  if (++turns_ <= kOrderRequestsMax) order_.push_back(turn);
+}
+
+void Scheduler::take_turn(Entries::iterator entry) {
+  CHECK(entry != entries_.end());
+  if (entry->second.state == State::held) return submit(entry);
+  const RequestRecord& record = entry->second.record;
+  note_turn({.client = record.client, .kind = Turn::Kind::deliver});
+  strategy_.note_delivery(record.client);
+  session_.note_late_response(record.id, turns_);
+  names_.release(record.client, false);
+  reply_and_erase(entry);
+}
+
+// A failure is never held, so that the promise of four attempts stands. Neither is a response to
+// the client that has the writer, because the others would only wait for it.
+bool Scheduler::withholds(const Entry& entry) {
+  const RequestRecord& record = entry.record;
+  if (!is_ordering_ || record.outcome != check::Outcome::ok || record.is_conflict || record.fault ||
+      has_writer(record.next_baton))
+    return false;
+  return entry.must_hold || (waiting() > 0 && strategy_.holds_response(record));
 }
 
 void Scheduler::submit(Entries::iterator entry) {
-  CHECK(entry != entries_.end());
   Entry& own = entry->second;
   if (is_ordering_) {
-    own.record.turn = ++turns_;
-    if (turns_ <= kOrderRequestsMax) order_.push_back(own.record.client);
+    note_turn({.client = own.record.client});
+    own.record.turn = turns_;
     strategy_.note_start(own.record);
   }
   own.state = State::open;
@@ -253,6 +305,10 @@ bool Scheduler::release_one(Duration real_now) {
     names_.begin_timeout(record.client);
     entry->second.state = State::delayed;
     entry->second.since = real_now;
+  } else if (withholds(entry->second)) {
+    if (record.turn <= order_.size()) order_.at(record.turn - 1).kind = Turn::Kind::hold;
+    strategy_.note_hold(record);
+    entry->second.state = State::withheld;
   } else {
     if (session_.pause_client(record)) strategy_.demote(record.client);
     names_.release(record.client, record.outcome != check::Outcome::ok || record.is_conflict);
@@ -271,18 +327,22 @@ void Scheduler::act(Duration real_now, Duration paced) {
     return;
   }
   if (release_one(real_now)) return;
-  if (count(State::held) > 0 && !lets_newest_run()) submit(entry_of(choose(real_now), State::held));
+  const std::uint64_t replies = replies_;
+  if (waiting() > 0 && !lets_newest_run()) take_turn(choose(real_now));
+  // The application must react to one response before it gets another.
+  if (replies_ != replies) return;
   if (count(State::finished) == 0 && session_.has_open_requests())
     session_.step(is_paced() ? paced : kTimeSlice);
   release_one(real_now);
 }
 
 ScheduleSummary Scheduler::summary() const {
-  ScheduleSummary summary{.clients = order_.empty() ? 1 : std::ranges::max(order_),
-                          .order = order_,
-                          .has_order = turns_ > 0 && turns_ <= kOrderRequestsMax,
-                          .largest_tie = names_.largest_tie(),
-                          .divergence = divergence_};
+  ScheduleSummary summary{
+      .clients = order_.empty() ? 1 : std::ranges::max(order_, {}, &Turn::client).client,
+      .order = order_,
+      .has_order = turns_ > 0 && turns_ <= kOrderRequestsMax,
+      .largest_tie = names_.largest_tie(),
+      .divergence = divergence_};
   const OrderChoice& wanted = options_.order;
   if (wanted.kind == OrderChoice::Kind::replay && divergence_.empty() &&
       position_ < wanted.order.size())

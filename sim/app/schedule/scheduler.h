@@ -1,6 +1,7 @@
 // Scheduler stands between the application and its session. It holds the requests of concurrent
-// clients, chooses which goes next, and releases one response at a time. Its caller lets it act
-// only while the whole application is blocked, so the order depends on nothing but the seed.
+// clients, chooses which goes next, and releases one response at a time, either at once or after
+// other clients' turns. Its caller lets it act only while the whole application is blocked, so the
+// order depends on nothing but the seed.
 //
 // With OrderChoice::Kind::arrival, it holds nothing and may act at any time. It reads no clock: the
 // caller passes the real time, measured from any fixed moment.
@@ -79,8 +80,9 @@ class Scheduler {
   [[nodiscard]] bool has_delays() const { return count(State::delayed) > 0; }
   // The only thing to do is to let time pass for requests that wait for a client's transaction.
   [[nodiscard]] bool is_paced() const;
-  // The request is a driver's check that the node is alive, prompted by a request that has waited
-  // long. Real time caused it, so it must not take part in the order.
+  // The request is a driver's check that the node is alive, prompted by a new socket or by a
+  // request that has waited long. Neither repeats with the seed, so it must not take part in the
+  // order.
   [[nodiscard]] bool is_liveness_check(const api::Request& request, Duration real_now) const;
   // It grows whenever a reply is called.
   [[nodiscard]] std::uint64_t replies() const { return replies_; }
@@ -88,7 +90,8 @@ class Scheduler {
   [[nodiscard]] ScheduleSummary summary() const;
 
  private:
-  enum class State : std::uint8_t { arrived, held, open, finished, delayed };
+  // `held` is a request that waits for its turn, and `withheld` is a response that does.
+  enum class State : std::uint8_t { arrived, held, open, finished, withheld, delayed };
   struct Entry {
     State state = State::arrived;
     RequestRecord record;  // From the session once it is finished.
@@ -97,19 +100,26 @@ class Scheduler {
     Reply reply;
     Duration since{};  // The real time of its arrival, or of the start of its delay.
     std::optional<api::Response> response = {};
+    bool must_hold = false;  // The order to follow holds its response.
   };
   using Entries = std::map<Ticket, Entry>;
 
   [[nodiscard]] std::size_t count(State state) const;
   // The client's entry in that state, or the end.
   Entries::iterator entry_of(ClientId client, State state);
+  // The number of requests and responses that wait for their turns.
+  [[nodiscard]] std::size_t waiting() const { return count(State::held) + count(State::withheld); }
   [[nodiscard]] bool lets_newest_run() const;
-  [[nodiscard]] ClientId overdue(Duration real_now) const;
+  [[nodiscard]] std::optional<Ticket> overdue(Duration real_now) const;
   void identify();
-  ClientId follow_order();
-  ClientId choose(Duration real_now);
+  Entries::iterator follow_order();
+  Entries::iterator choose(Duration real_now);
   void diverge(const std::string& how);
+  void note_turn(Turn turn);
+  void take_turn(Entries::iterator entry);
   void submit(Entries::iterator entry);
+  [[nodiscard]] bool has_writer(const std::string& baton) const;
+  bool withholds(const Entry& entry);
   bool release_one(Duration real_now);
   void reply_and_erase(Entries::iterator entry);
 

@@ -16,6 +16,7 @@ constexpr auto kMethods = std::to_array({Strategy::Method::uniform, Strategy::Me
                                          Strategy::Method::conflicts, Strategy::Method::conflicts});
 constexpr auto kChangeIntervals = std::to_array<std::uint64_t>({4, 16, 64});
 constexpr auto kPreemptionIntervals = std::to_array<std::uint64_t>({1, 2, 6});
+constexpr auto kHoldIntervals = std::to_array<std::uint64_t>({1, 2, 6});
 constexpr std::uint64_t kPriorities = 1U << 30U;
 // A polling loop has few different requests, and a client reads few tables before it writes.
 constexpr std::size_t kRememberedMax = 64;
@@ -25,6 +26,12 @@ auto draw_for_seed(std::uint64_t seed, std::string_view name, const Values& valu
   return values.at(Rng(seed).derive(name).below(values.size()));
 }
 
+// Seeds 2 and 3 of every four, so that half of them are even seeds, which explore only the order.
+std::uint64_t hold_interval_for(std::uint64_t seed, Strategy::Method method) {
+  const bool holds = method != Strategy::Method::serial && seed % 4 >= 2;
+  return holds ? draw_for_seed(seed, "hold interval", kHoldIntervals) : 0;
+}
+
 }  // namespace
 
 Strategy::Strategy(std::uint64_t seed)
@@ -32,9 +39,11 @@ Strategy::Strategy(std::uint64_t seed)
 
 Strategy::Strategy(std::uint64_t seed, Method method)
     : rng_(Rng(seed).derive("order")),
+      hold_rng_(Rng(seed).derive("held responses")),
       method_(method),
       change_interval_(draw_for_seed(seed, "priority changes", kChangeIntervals)),
-      preemption_interval_(draw_for_seed(seed, "preemptions", kPreemptionIntervals)) {}
+      preemption_interval_(draw_for_seed(seed, "preemptions", kPreemptionIntervals)),
+      hold_interval_(hold_interval_for(seed, method)) {}
 
 Strategy::Client& Strategy::state_of(ClientId client) {
   const auto [state, is_new] = clients_.try_emplace(client);
@@ -46,6 +55,7 @@ Strategy::Client& Strategy::state_of(ClientId client) {
 
 Strategy::Urgency Strategy::urgency(const RequestRecord& request) {
   Client& client = state_of(request.client);
+  if (request.outcome) return client.held ? Urgency::preempted : Urgency::normal;
   if (method_ == Method::conflicts && !client.is_preempted && request.access.takes_writer &&
       !client.read.empty())
     client.is_preempted = !client.lost_race && rng_.chance(1, preemption_interval_);
@@ -93,6 +103,7 @@ void Strategy::note_finish(const RequestRecord& request) {
     if (own.read.size() < kRememberedMax)
       own.read.insert(request.access.reads.begin(), request.access.reads.end());
   }
+  has_overtaken_ = overtake(request);
   if (request.published.empty()) return;
   for (auto& [id, client] : clients_) {
     client.sent.clear();
@@ -100,6 +111,38 @@ void Strategy::note_finish(const RequestRecord& request) {
     client.is_preempted = false;
     client.is_overtaken = true;
   }
+}
+
+bool Strategy::overtake(const RequestRecord& request) {
+  bool has_any = false;
+  for (auto& [id, client] : clients_) {
+    if (!client.held || request.outcome != check::Outcome::ok) continue;
+    if (common_table(client.held->read, request.published) ||
+        common_table(client.held->published, request.published) ||
+        common_table(client.held->published, request.access.reads)) {
+      client.held.reset();
+      has_any = true;
+    }
+  }
+  return has_any;
+}
+
+bool Strategy::holds_response(const RequestRecord& request) {
+  const bool ends_reads =
+      request.access.leaves_transaction == false && !state_of(request.client).read.empty();
+  const bool has_data = !request.access.reads.empty() || !request.published.empty() || ends_reads;
+  return hold_interval_ > 0 && has_data && !has_overtaken_ && hold_rng_.chance(1, hold_interval_);
+}
+
+void Strategy::note_hold(const RequestRecord& request) {
+  Client& client = state_of(request.client);
+  client.held = HeldResponse{.read = client.read, .published = request.published};
+}
+
+void Strategy::note_delivery(ClientId client) {
+  last_ = client;
+  state_of(client).passed_over = 0;
+  state_of(client).held.reset();
 }
 
 void Strategy::demote(ClientId client) {

@@ -6,6 +6,10 @@
 // - Conflicts: likewise, but a client that has read a table and is about to write also waits until
 //   another client has changed that table.
 //
+// Half of the seeds also hold some responses. A held response waits until another client has got
+// the response to a conflicting request: one that uses the same table, where either of the two
+// writes.
+//
 // No method starves a client, so a correct program that polls or retries still ends.
 #pragma once
 
@@ -32,11 +36,17 @@ class Strategy {
   // `serial` runs each client until it has no request, and then the lowest.
   Strategy(std::uint64_t seed, Method method);
 
-  // `held` is not empty, and has one request for each of some clients, in ascending order.
+  // `held` is not empty, and has one request for each of some clients, in ascending order. A
+  // request with an outcome stands for its held response.
   ClientId choose(std::span<const RequestRecord* const> held);
   // Call these for every request, also if it was not chosen here.
   void note_start(const RequestRecord& request);
   void note_finish(const RequestRecord& request);
+  // Draws whether to hold the response to the request that note_finish() has just seen.
+  bool holds_response(const RequestRecord& request);
+  // Call these for every response that is held, also if that was not chosen here.
+  void note_hold(const RequestRecord& request);
+  void note_delivery(ClientId client);
   // Time has passed while this client stood still. It goes after the others, and their polls may
   // now have a new result.
   void demote(ClientId client);
@@ -44,6 +54,10 @@ class Strategy {
  private:
   // Earlier values go first.
   enum class Urgency : std::uint8_t { starving, normal, preempted, demoted, polling };
+  struct HeldResponse {
+    TableNames read;
+    TableNames published;
+  };
   struct Client {
     std::int64_t priority = 0;
     unsigned passed_over = 0;
@@ -53,14 +67,20 @@ class Strategy {
     bool lost_race = false;                 // Its next write is not preempted, so a retry succeeds.
     bool is_demoted = false;
     std::set<std::uint64_t> sent = {};  // The contents of its requests since a row last changed.
+    std::optional<HeldResponse> held = {};  // Until a conflicting request has overtaken it.
   };
   Client& state_of(ClientId client);
   Urgency urgency(const RequestRecord& request);
+  // Ends the wait of the held responses that conflict with the request. Returns whether any did.
+  bool overtake(const RequestRecord& request);
 
   Rng rng_;
+  Rng hold_rng_;
   Method method_;
   std::uint64_t change_interval_;      // One choice in this many lowers a priority.
   std::uint64_t preemption_interval_;  // One write after a read in this many waits.
+  std::uint64_t hold_interval_;        // One response in this many is held; 0 for none.
+  bool has_overtaken_ = false;  // The request that finished last has overtaken a held response.
   std::map<ClientId, Client> clients_;
   std::int64_t lowest_priority_ = 0;
   ClientId last_ = 0;
