@@ -69,7 +69,17 @@ function operationBars() {
   for (const e of events.filter(each => each.kind === 'client')) {
     if (!bars.has(e.op)) bars.set(e.op, bar(e, 'info', ''));
     const drawn = bars.get(e.op), result = e.value ?? e.rows;
+    // An application's response was held, and its client has waited until now.
+    if (e.type === 'delivered') {
+      Object.assign(drawn, {point: drawn.to, to: e.time_us, caption: `${drawn.caption}, delivered late`});
+      continue;
+    }
     drawn.label = e.label ?? `${e.name}${e.key ? ` k${e.key}` : ''}${result ? ` = ${result}` : ''}`;
+    // Only the requests of an application have a route.
+    if (e.route) {
+      drawn.label = `${e.name.replace('request ', '')} ${e.sql ?? ''}`.trim();
+      drawn.caption = `${drawn.label} \u2192 ${e.result ?? 'in progress'}${e.index ? ', committed' : ''}`;
+    }
     drawn.tip = `on ${e.node} ${details(e)}`;
     if (e.type !== 'invoke') Object.assign(drawn, {to: e.time_us + (e.lasts_us ?? 0), style: e.type});
     drawn.marked = marked.has(e.op);
@@ -91,6 +101,8 @@ function packed(bars = []) {
 }
 
 const roles = roleBars(), faults = faultBars(), operations = operationBars();
+// The requests of an application that the report is about. Each also gets a row with its caption.
+const captioned = operations.filter(each => each.marked && each.caption);
 
 // The rows of bars from `top` downwards, and the height at which each node's messages start and end.
 function layOut(top, byKey) {
@@ -113,6 +125,8 @@ function layOut(top, byKey) {
     if (byKey) packed(lanes.get(name)).forEach((bars, i) => addRow(i ? '' : name, bars, 14, i ? 0 : 6));
     else addRow(name, lanes.get(name), 14);
   }
+  captioned.forEach((each, i) =>
+      addRow(each.client, [{...each, marked: false, point: undefined, isCaption: true}], 14, i ? 2 : 16));
   return {rows, laneY, bottom};
 }
 

@@ -45,13 +45,22 @@ function shadeWait() {
   if (right - left > (label.length + 2) * CHARACTER) add('text', {x: left + 5, y: lanesTop + 8}, label);
 }
 
+// A caption begins at its bar, or ends before it if there is more room on that side.
+function drawCaption(text, left, y) {
+  const before = left - LEFT, after = LEFT + plotWidth() - left;
+  const goesBefore = after < (text.length + 2) * CHARACTER && before > after;
+  const fits = Math.floor((goesBefore ? before : after) / CHARACTER) - 1;
+  add('text', {class: 'caption', x: left + (goesBefore ? -5 : 5), y, 'text-anchor': goesBefore ? 'end' : 'start'},
+      shortened(text, fits));
+}
+
 function drawRow({name, bars, y, size}) {
   const baseline = y + size / 2 + 4, right = LEFT + plotWidth();
   add('text', {x: 0, y: baseline}, shortened(name, Math.floor(LEFT / CHARACTER)));
   const shown = bars.filter(inView), covered = {}, marked = [];
   shown.forEach((each, i) => {
     const left = Math.max(LEFT, x(each.from));
-    const length = Math.max(each.isFault || each.marked ? 3 : 1, Math.min(right, x(each.to)) - left - 1);
+    const length = Math.max(each.isFault || each.marked || each.isCaption ? 3 : 1, Math.min(right, x(each.to)) - left - 1);
     // A run has many more operations than the page has pixels.
     if (length === 1 && left < covered[each.style]) return;
     covered[each.style] = left + length;
@@ -62,9 +71,10 @@ function drawRow({name, bars, y, size}) {
     if (length > 6 && each.point >= from && each.point <= from + span)
       add('line', {class: 'point', x1: x(each.point) + 0.5, x2: x(each.point) + 0.5,
                    y1: y + size - 4, y2: y + size + 2});
-    // The label of a fault may run past its bar, up to the next one.
+    if (each.isCaption) return drawCaption(each.caption, left, baseline);
+    // The label of a fault or of an application's request may run past its bar, up to the next one.
     const next = i + 1 < shown.length ? x(shown[i + 1].from) : right;
-    const fits = Math.floor(((each.isFault ? next - left : length) - 6) / CHARACTER);
+    const fits = Math.floor(((each.isFault || each.caption ? next - left : length) - 6) / CHARACTER);
     if (fits >= 4) add('text', {x: left + 5, y: baseline}, shortened(each.label, fits));
   });
   svg.append(...marked);  // Above their neighbours.
@@ -133,6 +143,13 @@ function showRelevant() {
   show(first - margin / 2, last - first + 2 * margin);
 }
 
+// Shows the requests that an application's report is about, with a margin of at least 15 ms.
+function showCaptioned() {
+  const first = Math.min(...captioned.map(each => each.from)), last = Math.max(...captioned.map(each => each.to));
+  const margin = Math.max((last - first) / 8, 15e3);
+  show(first - margin, last - first + 2 * margin);
+}
+
 function jumpToCause() {
   const times = causeWindow().map(([, time]) => time), first = Math.min(...times);
   const length = Math.max(Math.max(...times) - first, 5e4);
@@ -157,6 +174,7 @@ run.table.forEach((cells, i) => {
 for (const [id, time] of [['#to-violation', run.violation_us], ['#to-relevant', run.relevant_us]])
   Object.assign($(id), {hidden: time === undefined, onclick: () => jump(time)});
 if (run.wait_us !== undefined) $('#to-relevant').onclick = showRelevant;
+if (captioned.length) Object.assign($('#to-relevant'), {hidden: false, onclick: showCaptioned});
 Object.assign($('#to-cause'), {hidden: !causeWindow().length, onclick: jumpToCause});
 $('#routine').parentNode.hidden = !messages.length;
 $('#zoom-in').onclick = () => zoom(0.5);
@@ -177,4 +195,4 @@ svg.onpointermove = event => {
 span = Infinity;
 rearrange();
 // The plots of a run on real nodes are an overview, so that page opens with the whole run.
-if (run.violation_us !== undefined && !run.load) showRelevant();
+if (captioned.length) showCaptioned(); else if (run.violation_us !== undefined && !run.load) showRelevant();
