@@ -15,7 +15,7 @@ from django.db import DEFAULT_DB_ALIAS, connections
 from django.db.backends.base.creation import BaseDatabaseCreation
 
 from ..options import TLS_OPTIONS, Settings, addresses
-from . import simulator
+from . import runner, simulator
 from .private_node import PrivateNode
 from .shared_cluster import MARKER, SharedCluster
 
@@ -50,7 +50,10 @@ class DatabaseCreation(BaseDatabaseCreation):
                    or f"test_{self.connection.alias}")
 
     def create_test_db(self, *args: Any, **kwargs: Any) -> Any:
-        with simulator.without_faults() if self._gets_simulator() else nullcontext():
+        if not self._gets_simulator():
+            return super().create_test_db(*args, **kwargs)
+        runner.install()
+        with simulator.without_faults():
             return super().create_test_db(*args, **kwargs)
 
     def _create_test_db(self, verbosity: int, autoclobber: bool, keepdb: bool = False) -> str:

@@ -1,13 +1,13 @@
 """Finds the cluster of `lockstep-sim test`, and keeps its faults away from the test runner."""
-import http.client
 import inspect
 import os
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from typing import Optional
-from urllib.parse import urlsplit
 
 from django.core.exceptions import ImproperlyConfigured
+
+from ..._simulator import Control, ControlError, is_present
 
 # In these methods Django opens the transaction around a TestCase, loads fixtures, and flushes.
 # An application cannot retry any of that. Django has no hook for them that all runners call.
@@ -16,7 +16,7 @@ RUNNER_METHODS = {"_enter_atomics", "_fixture_setup", "_fixture_teardown"}
 
 def cluster() -> Optional[str]:
     """The addresses of the simulated cluster, if this process runs under the simulator."""
-    return os.environ.get("LOCKSTEP_URLS") if os.environ.get("LOCKSTEP_SIM_CONTROL") else None
+    return os.environ.get("LOCKSTEP_URLS") if is_present() else None
 
 
 def is_called_by_runner() -> bool:
@@ -30,16 +30,10 @@ def is_called_by_runner() -> bool:
 
 
 def allow_faults(allow: bool) -> None:
-    control = os.environ["LOCKSTEP_SIM_CONTROL"]
     try:
-        with closing(http.client.HTTPConnection(urlsplit(control).netloc, timeout=60)) as server:
-            server.request("POST", "/resume-faults" if allow else "/pause-faults")
-            problem = None if (status := server.getresponse().status) == 200 else f"status {status}"
-    except (OSError, http.client.HTTPException) as error:
-        problem = str(error)
-    if problem is not None:
-        raise ImproperlyConfigured(f"No simulator responds at LOCKSTEP_SIM_CONTROL={control} "
-                                   f"({problem}). Unset the variable if the simulator has ended.")
+        Control().post("/resume-faults" if allow else "/pause-faults")
+    except ControlError as error:
+        raise ImproperlyConfigured(str(error)) from None
 
 
 @contextmanager
