@@ -1,4 +1,4 @@
-"""Makes get_or_create() and update_or_create() safe against a concurrent call.
+"""Makes get_or_create() and update_or_create() safe against a concurrent call and a failover.
 
 Django expects the second of two equal inserts to fail with IntegrityError. In concurrent mode both
 succeed, and the transaction that commits later has a conflict. Django has no hook for a back end
@@ -13,12 +13,18 @@ from django.db.models import QuerySet
 
 import lockstep
 
-from .._errors import is_conflict
+from .._errors import RetryableError, unwrap
 
 
 def install() -> None:
     QuerySet.get_or_create = _repeating(QuerySet.get_or_create)
     QuerySet.update_or_create = _repeating(QuerySet.update_or_create)
+
+
+def _may_succeed(error: OperationalError) -> bool:
+    """After UNAVAILABLE, the client has already waited for its whole timeout."""
+    found = unwrap(error)
+    return isinstance(found, RetryableError) and found.code != "UNAVAILABLE"
 
 
 def _repeating(method: Callable[..., Any]) -> Callable[..., Any]:
@@ -29,7 +35,7 @@ def _repeating(method: Callable[..., Any]) -> Callable[..., Any]:
         except OperationalError as error:
             connection = connections[self.db]
             # A part of a transaction cannot be repeated, and a committed one must not be.
-            if not (is_conflict(error) and getattr(connection, "Database", None) is lockstep
+            if not (_may_succeed(error) and getattr(connection, "Database", None) is lockstep
                     and connection.get_autocommit() and not hasattr(error, "is_after_commit")):
                 raise
         connection.begin_next_exclusively()

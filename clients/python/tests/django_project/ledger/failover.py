@@ -1,10 +1,10 @@
-"""Rebuilds a table that others refer to, and kills the leader in the middle."""
+"""Operations that kill the leader in their middle."""
 import os
 import signal
 
 from django.db import OperationalError, connection, models
 
-from .models import Account
+from .models import Account, Person
 
 
 def rebuild_accounts(leader_pid, atomic):
@@ -28,3 +28,16 @@ def rebuild_accounts(leader_pid, atomic):
         print(type(error.__cause__).__name__)
     with connection.cursor() as cursor:
         print(cursor.execute("PRAGMA foreign_keys").fetchone()[0], connection.in_atomic_block)
+
+
+def create_person(leader_pid):
+    """Loses the leader after the INSERT of get_or_create(), and its key to another connection."""
+    def interfere(**_):
+        models.signals.post_save.disconnect(interfere)
+        os.kill(leader_pid, signal.SIGKILL)
+        with connection.copy().cursor() as cursor:
+            cursor.execute("INSERT INTO ledger_person(name) VALUES ('other')")
+
+    models.signals.post_save.connect(interfere)
+    person, is_new = Person.objects.get_or_create(name="mine")
+    print(person.pk, is_new)
