@@ -95,7 +95,7 @@ function enter_file(   parts) {
   # A program's main, the sweep over many processes, files, sim/serve/ and the talk to foreign judges are of this world;
   # everything else in sim/ is of the simulated one.
   pure = is_cpp && ((top == "src" && floor[room] < 6) ||
-                    (top == "sim" && room != "serve" && FILENAME !~ /_main\.cc$|^sim\/run\/(sweep|histories|output_files)\.cc$|^sim\/check\/foreign\.cc$/))
+                    (top == "sim" && room != "serve" && FILENAME !~ /_main\.cc$|^sim\/run\/(sweep|histories|output_files|record\/record_file)\.cc$|^sim\/check\/foreign\.cc$/))
   lock_table = room == "sql" && FILENAME ~ /(shm|_locks)[^\/]*$/
   check_opening()
 }

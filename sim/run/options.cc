@@ -8,6 +8,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/duration.h"
 #include "base/flags/command_line.h"
 
 namespace lockstep::sim {
@@ -23,15 +24,22 @@ std::optional<std::uint64_t> to_number(std::string_view text) {
 }
 
 Status set_seeds(std::string_view text, SimOptions& options) {
-  const auto dots = text.find("..");
-  const auto first = to_number(text.substr(0, dots));
-  const auto last = dots == std::string_view::npos ? first : to_number(text.substr(dots + 2));
-  if (!first || !last || *last < *first) {
+  const auto range = parse_seed_range(text);
+  if (!range) {
     return fail(Errc::invalid,
                 fmt::format("--seeds {}: expected an ascending range such as 1..1000", text));
   }
-  options.first_seed = *first;
-  options.last_seed = *last;
+  options.first_seed = range->first;
+  options.last_seed = range->last;
+  return {};
+}
+
+Status set_duration(std::string_view text, SimOptions& options) {
+  const auto duration = parse_duration(text);
+  if (!duration || *duration <= Duration::zero())
+    return fail(Errc::invalid,
+                fmt::format("--duration {}: expected a time such as 90s, 12h or 3d", text));
+  options.duration = *duration;
   return {};
 }
 
@@ -76,6 +84,7 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
   if (std::ranges::count(kDebugFlags, name) > 0) return set_debug_flag(name, value, options.debug);
   if (name == "--seeds") return set_seeds(value, options);
   if (name == "--shard") return set_shard(value, options);
+  if (name == "--duration") return set_duration(value, options);
   if (name == "--bug") {
     const auto bug = bug_from_name(value);
     if (!bug)
@@ -96,6 +105,7 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
   for (const auto& [flag, path] : {std::pair("--histories", &options.histories),
                                    {"--junit", &options.junit},
                                    {"--failures", &options.failures},
+                                   {"--record", &options.record_file},
                                    {"--replay", &options.replay_file},
                                    {"--plan", &options.plan_file},
                                    {"--workload", &options.workload_file}}) {
@@ -144,6 +154,7 @@ bool set_switch(std::string_view name, SimOptions& options) {
                                     {"--shrink", &options.shrink},
                                     {"--causality", &options.causality},
                                     {"--json", &options.json},
+                                    {"--require-coverage", &options.requires_coverage},
                                     {"--fail-fast", &options.fail_fast}})
     if (name == flag) return *is_on = true;
   return false;
@@ -155,11 +166,13 @@ Result<std::vector<Argument>> split_sim_arguments(const std::vector<std::string>
       "--limit",          "--shard",        "--histories", "--scenario", "--find-scenario",
       "--write-scenario", "--soak",         "--junit",     "--failures", "--replay",
       "--plan",           "--shrink-limit", "--bug-until", "--workload", "--story",
-      "--write-story",    "--find-story",   "--marathon",  "--age"};
+      "--write-story",    "--find-story",   "--marathon",  "--age",      "--duration",
+      "--record"};
   with_value.insert(with_value.end(), kDebugFlags.begin(), kDebugFlags.end());
-  return split_command_line(arguments, with_value,
-                            {"--list-bugs", "--verbose", "--stats", "--knossos", "--porcupine",
-                             "--twice", "--shrink", "--causality", "--json", "--fail-fast"});
+  return split_command_line(
+      arguments, with_value,
+      {"--list-bugs", "--verbose", "--stats", "--knossos", "--porcupine", "--twice", "--shrink",
+       "--causality", "--json", "--fail-fast", "--require-coverage"});
 }
 
 Status check_debug_combination(const SimOptions& options) {
@@ -216,6 +229,24 @@ Status check_plan_combination(const SimOptions& options, bool seeds_given) {
   return {};
 }
 
+Status check_sweep_combination(const SimOptions& options) {
+  const bool is_sweep = !options.single && options.replay_file.empty() && !options.shrink &&
+                        !options.causality && options.found_story_file.empty() && !options.foreign;
+  const bool keeps_record = !options.record_file.empty();
+  if (!is_sweep && (keeps_record || options.duration || options.requires_coverage))
+    return fail(Errc::invalid,
+                "--record, --duration and --require-coverage require --seeds, and cannot be "
+                "combined with --shrink, --causality, --write-scenario, --find-scenario, --knossos "
+                "or --porcupine");
+  if (keeps_record && options.record_file == options.junit)
+    return fail(Errc::invalid, "--record and --junit need different files");
+  if (options.requires_coverage && !tries_everything(options))
+    return fail(Errc::invalid,
+                "--require-coverage cannot be combined with --bug, --soak, --age, --scenario or "
+                "--workload, which are not meant to exercise everything");
+  return {};
+}
+
 }  // namespace
 
 Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) {
@@ -231,6 +262,7 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
     return fail(Errc::invalid, "either --seed N or --seeds A..B is required, or --replay FILE");
   }
   TRY(check_plan_combination(options, seeds_given));
+  TRY(check_sweep_combination(options));
   TRY(check_debug_options(options.debug));
   TRY(check_debug_combination(options));
   const bool has_story = !options.story_file.empty() || !options.found_story_file.empty();
@@ -256,6 +288,7 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
     return fail(Errc::invalid,
                 "--json, --junit and --failures cannot be combined with --write-scenario or "
                 "--find-scenario");
+  options.all_shards = {.first = options.first_seed, .last = options.last_seed};
   if (options.shards > 1) TRY(take_share(options));
   return options;
 }
@@ -267,6 +300,7 @@ std::string_view sim_usage() {
        lockstep-sim --seed N --shrink [--plan FILE]
        lockstep-sim --replay FILE
        lockstep-sim --seed N --write-scenario FILE [--bug NAME]
+       lockstep-sim merge RECORD...                 combine the records of shards
        lockstep-sim serve [--seed N]                put a simulated cluster behind real ports
        lockstep-sim test --seeds A..B -- COMMAND    run an application's test against each seed
 
@@ -279,6 +313,11 @@ faults, and checks invariants. The same binary and seed always produce the same 
                          built-in workloads; --replay needs it too
   --jobs N               use N processes (default: one per CPU)
   --shard I/N            split the seeds into N parts and run part I, counted from 0
+  --duration TIME        start no more seeds after this much real time, such as 90s, 12h or 3d
+  --record FILE          keep the finished seeds, failures and counts in FILE; if FILE exists,
+                         resume it, and include its seeds in the results
+  --require-coverage     fail if a fault, condition or invariant was never exercised; without this
+                         flag, only a sweep of 20000 or more seeds does
   --twice                run each seed twice and fail if the trace hashes differ
   --fail-fast            stop at the first failing seed
   --json                 print the results as one JSON document instead of text
@@ -334,8 +373,8 @@ With --seed or --replay:
   --sql QUERY            with --at and --node: run QUERY on a copy of that node's database instead
 
 Exit status: 0 no violation; 1 a violation (the last lines give the seed and the replay command),
-or a sweep of 1000 or more seeds left something unexercised; 2 bad usage, a bad plan, or an
-output file cannot be written.
+or the sweep left something unexercised (see --require-coverage); 2 bad usage, a bad plan or
+record, or an output file cannot be written.
 With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
 3 it could not be run.
 
@@ -364,10 +403,13 @@ std::string shell_word(std::string_view text) {
   return word + "'";
 }
 
-std::string replay_command(const SimOptions& options, std::uint64_t seed) {
-  if (options.replay_instead) return options.replay_instead(seed);
-  std::string command = options.plan ? "lockstep-sim --replay " + shell_word(options.replay_file)
-                                     : fmt::format("lockstep-sim --seed {}", seed);
+bool tries_everything(const SimOptions& options) {
+  return options.bug == Bug::none && options.hours == 0 && options.days == 0 &&
+         options.story_file.empty() && options.workload_file.empty() && !options.run_instead;
+}
+
+std::string replay_flags(const SimOptions& options) {
+  std::string command;
   if (options.bug != Bug::none) command += fmt::format(" --bug {}", bug_name(options.bug));
   if (options.bug_until) command += " --bug-until " + seconds_text(*options.bug_until);
   if (!options.story_file.empty()) command += " --scenario " + shell_word(options.story_file);
@@ -379,6 +421,13 @@ std::string replay_command(const SimOptions& options, std::uint64_t seed) {
     command += fmt::format(" --limit {}", options.limit_s);
   if (options.twice) command += " --twice";
   return command;
+}
+
+std::string replay_command(const SimOptions& options, std::uint64_t seed) {
+  if (options.replay_instead) return options.replay_instead(seed);
+  const std::string run =
+      options.plan ? "--replay " + shell_word(options.replay_file) : fmt::format("--seed {}", seed);
+  return "lockstep-sim " + run + replay_flags(options);
 }
 
 }  // namespace lockstep::sim

@@ -14,6 +14,7 @@
 #include "sim/check/foreign.h"
 #include "sim/run/debug_options.h"
 #include "sim/run/plan/plan.h"
+#include "sim/run/record/seed_set.h"
 #include "sim/run/seed/run.h"
 
 namespace lockstep::sim {
@@ -37,6 +38,10 @@ struct SimOptions {
   // --shard: of the seeds given, this machine's; first_seed and last_seed are narrowed to them.
   std::uint64_t shard = 0;
   std::uint64_t shards = 1;
+  SeedRange all_shards;                   // The seeds before --shard narrowed them.
+  std::optional<Duration> duration;       // No seed starts after this much real time.
+  std::string record_file;                // --record; empty: none.
+  bool requires_coverage = false;         // --require-coverage
   std::string story_file;                 // --story: to be read; "": none
   std::string found_story_file;           // --write-story, --find-story: to be written; "": none
   bool draws_stories = false;             // --find-scenario
@@ -75,6 +80,10 @@ std::string_view sim_usage();
 void use_plan(SimOptions& options, Plan plan, std::string file);
 // `text` as one word of a shell command, quoted if necessary.
 std::string shell_word(std::string_view text);
+// Whether a sweep with these options is meant to exercise every fault, condition and invariant.
+bool tries_everything(const SimOptions& options);
+// The flags that affect the result of a seed, each after a space.
+std::string replay_flags(const SimOptions& options);
 // The command that replays one seed under these options.
 std::string replay_command(const SimOptions& options, std::uint64_t seed);
 

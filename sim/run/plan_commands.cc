@@ -53,6 +53,7 @@ Trials trials_for(const SimOptions& given, const SeedReport& failure) {
   options.limit_s =
       kTrialLimitMinS + static_cast<unsigned>(kTrialLimitFactor * failure.cpu_time / seconds(1));
   const auto workers = [options](std::uint64_t count, const Trials::Job& job, const auto& each) {
+    if (count == 0) return;
     SimOptions batch = options;
     batch.last_seed = count - 1;
     batch.run_instead = job;

@@ -1,6 +1,7 @@
 #include "sim/run/report.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <cstdio>
@@ -36,7 +37,17 @@ std::string totals_text(const auto& report) {
                      counted(report.entries, "entry", "entries"));
 }
 
-// The result does not depend on the order in which the seeds finish.
+// Coverage::missing() excuses the rarest conditions in a sweep of few `seeds`.
+std::vector<std::string> zero_counts(const SweepReport& report, std::uint64_t seeds) {
+  if (!report.tries_all) return {};
+  auto names = report.coverage.missing(seeds);
+  for (std::size_t i = 0; i < kActs; ++i)
+    if (report.counts[i].ok == 0) names.emplace_back(act_name(static_cast<Act>(i)));
+  return names;
+}
+
+}  // namespace
+
 Warnings common_warnings(const Warnings& some, const Warnings& others) {
   const auto is_shorter = [](const std::string& a, const std::string& b) {
     return a.size() != b.size() ? a.size() < b.size() : a < b;
@@ -47,8 +58,6 @@ Warnings common_warnings(const Warnings& some, const Warnings& others) {
       common[position] = std::max(text, other->second, is_shorter);
   return common;
 }
-
-}  // namespace
 
 std::string counted(std::uint64_t count, std::string_view noun, std::string_view plural) {
   if (count != 1 && !plural.empty()) return fmt::format("{} {}", count, plural);
@@ -151,7 +160,7 @@ void SweepReport::add(const SeedReport& report) {
   leaders += report.leaders;
   entries += report.entries;
   coverage.add(report.coverage);
-  virtual_time += report.virtual_time;
+  virtual_time += std::chrono::floor<std::chrono::microseconds>(report.virtual_time);
   for (std::size_t i = 0; i < kActs; ++i) {
     counts[i].ok += report.counts[i].ok;
     counts[i].failed += report.counts[i].failed;
@@ -165,12 +174,32 @@ void SweepReport::add(const SeedReport& report) {
   if (report.violation) violated.emplace(report.seed, report.violation->rule);
 }
 
+bool SweepReport::has_only_failed_transactions() const {
+  return !warnings.empty() && counts[static_cast<std::size_t>(Act::transaction)].ok == 0;
+}
+
+std::vector<std::string> SweepReport::never_reached() const {
+  return zero_counts(*this, kCoverageSeeds);
+}
+
 std::vector<std::string> SweepReport::missing() const {
-  if (!tries_all || seeds < kCoverageSeeds) return {};
-  auto names = coverage.missing(seeds);
-  for (std::size_t i = 0; i < kActs; ++i)
-    if (counts[i].ok == 0) names.emplace_back(act_name(static_cast<Act>(i)));
-  return names;
+  if (!requires_coverage && seeds < kCoverageSeeds) return {};
+  return zero_counts(*this, seeds);
+}
+
+std::string summary_line(const SweepReport& report) {
+  return fmt::format("{}, {} violated an invariant; {} h {} min of virtual time, {}\n",
+                     counted(report.seeds, "seed"), report.violated.size(),
+                     report.virtual_time / std::chrono::hours(1),
+                     report.virtual_time / std::chrono::minutes(1) % 60, totals_text(report));
+}
+
+std::string coverage_line(const std::vector<std::string>& names, bool is_error) {
+  if (names.empty()) return {};
+  if (is_error)
+    return fmt::format("error: the sweep never exercised: {}\n", fmt::join(names, "; "));
+  return fmt::format("note: not reached, which can be chance in fewer than {} seeds: {}\n",
+                     SweepReport::kCoverageSeeds, fmt::join(names, "; "));
 }
 
 std::string describe(const SeedReport& report, bool stats) {
@@ -182,16 +211,13 @@ std::string describe(const SeedReport& report, bool stats) {
 }
 
 std::string describe(const SweepReport& report, bool stats) {
-  std::string text =
-      fmt::format("{}, {} violated an invariant; {} h {} min of virtual time, {}\n",
-                  counted(report.seeds, "seed"), report.violated.size(),
-                  report.virtual_time / std::chrono::hours(1),
-                  report.virtual_time / std::chrono::minutes(1) % 60, totals_text(report));
+  std::string text = summary_line(report);
   if (stats)
     text += report.coverage.describe() + counts_text(report.counts) + stale_text(report.staleness);
-  const auto never = report.missing();
-  if (!never.empty())
-    text += fmt::format("error: the sweep never exercised: {}\n", fmt::join(never, "; "));
+  if (const auto missing = report.missing(); !missing.empty())
+    text += coverage_line(missing, true);
+  else if (report.seeds >= SweepReport::kCoverageNoteSeeds)
+    text += coverage_line(report.never_reached(), false);
   const bool toothless = report.staleness.stale[0] == 0 || report.staleness.stale[1] == 0;
   if (report.tries_all && report.seeds >= kTeethSeeds && toothless) {
     text +=

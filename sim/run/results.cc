@@ -61,6 +61,8 @@ boost::json::object failure_json(std::uint64_t seed, const FailedSeed& failed,
   out["replay"] = check::printable(replay_command(options, seed));
   out["report"] = check::printable_lines(failed.report);
   if (!failed.file.empty()) out["report_file"] = check::printable(failed.file);
+  if (failed.is_from_record)
+    for (const char* const unknown : {"time_us", "hash", "settings"}) out.erase(unknown);
   return out;
 }
 
@@ -84,7 +86,7 @@ std::string results_json(const SweepResults& results, const SimOptions& options)
   out["last_seed"] = options.last_seed;
   out["seeds_run"] = totals.seeds;
   out["seeds_failed"] = results.failed.size();
-  out["virtual_time_us"] = totals.virtual_time / microseconds(1);
+  out["virtual_time_us"] = totals.virtual_time.count();
   out["events"] = totals.events;
   out["faults"] = totals.strikes;
   if (options.single) out["hash"] = fmt::format("{:016x}", totals.last_hash);
@@ -97,6 +99,12 @@ std::string results_json(const SweepResults& results, const SimOptions& options)
     unexercised.emplace_back(former.empty() ? std::string_view(name) : former);
   }
   out["unexercised"] = std::move(unexercised);
+  out["never_reached"] =
+      boost::json::array(results.never_reached.begin(), results.never_reached.end());
+  if (results.not_run) {
+    const std::vector<std::string> ranges = results.not_run->words();
+    out["missing"] = boost::json::array(ranges.begin(), ranges.end());
+  }
   boost::json::array warnings;
   for (const auto& [position, text] : totals.warnings) warnings.emplace_back(text);
   out["warnings"] = std::move(warnings);

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,14 +20,18 @@ struct FailedSeed {
   std::string settings;
   std::string report;  // The text that `--seed` prints for it.
   std::string file;    // Where --failures saved the report; empty without that flag.
+  // It failed before the sweep resumed, so its time, hash and settings are not known.
+  bool is_from_record = false;
 };
 
 struct SweepResults {
   SweepReport totals;
   std::vector<std::uint64_t> passed;  // In the order of completion; filled only for --junit.
   std::map<std::uint64_t, FailedSeed> failed;
-  std::vector<std::string> unexercised;  // Coverage gaps that fail the sweep.
-  std::string divergence;                // For a replay, the result of compare_with_recording().
+  std::vector<std::string> unexercised;    // Coverage gaps that fail the sweep.
+  std::vector<std::string> never_reached;  // All coverage gaps, from kCoverageNoteSeeds on.
+  std::optional<SeedSet> not_run;          // Only with --duration or --record.
+  std::string divergence;                  // For a replay, the result of compare_with_recording().
 
   [[nodiscard]] bool ok() const { return failed.empty() && unexercised.empty(); }
 };

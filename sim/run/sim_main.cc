@@ -17,6 +17,7 @@
 #include "base/check.h"
 #include "base/version.h"
 #include "sim/run/explain/failure_report.h"
+#include "sim/run/merge_command.h"
 #include "sim/run/options.h"
 #include "sim/run/plan/scenario.h"
 #include "sim/run/plan_commands.h"
@@ -143,6 +144,8 @@ int main(int argc, char** argv) {
   }
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   if (sim::is_app_command(arguments)) return sim::run_app_command(arguments);
+  if (!arguments.empty() && arguments.front() == "merge")
+    return sim::run_merge_command({arguments.begin() + 1, arguments.end()});
   const auto options = sim::parse_sim_options(arguments);
   if (!options) {
     fmt::print(stderr, "lockstep-sim: {}\nRun lockstep-sim --help for usage.\n",

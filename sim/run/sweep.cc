@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -47,6 +48,8 @@ constexpr int kWaitFactor = 20;
 constexpr unsigned kReplayLimitFactor = 10;
 // How long a worker that exceeded its limit gets to send its report.
 constexpr auto kLastReportWait = std::chrono::seconds(15);
+// A longer interval between two looks at the workers means that the sweep was suspended or busy.
+constexpr auto kLookIntervalMax = std::chrono::seconds(10);
 
 // Processor time of a process, as long as it is there.
 std::chrono::nanoseconds used_by(pid_t pid) {
@@ -76,12 +79,28 @@ void send_report(int fd, SeedReport report) {
   write_all(fd, framed + bytes);
 }
 
-// One worker: runs every `stride`-th seed from `next` on.
+// Returns nothing if the parent has no more seeds for this worker, or is gone.
+std::optional<std::uint64_t> receive_seed(int fd) {
+  std::uint64_t seed = 0;
+  ssize_t n = 0;
+  while ((n = ::recv(fd, &seed, sizeof seed, MSG_WAITALL)) < 0 && errno == EINTR) {
+  }
+  return n == sizeof seed ? std::optional(seed) : std::nullopt;
+}
+
+// Whether the signal that ended a process is one that schedulers and operators send.
+bool was_killed(int status) {
+  const int signal = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
+  return signal == SIGKILL || signal == SIGTERM || signal == SIGINT || signal == SIGHUP;
+}
+
+// One worker. The parent answers each of its reports with the next seed.
 struct Child {
   pid_t pid = -1;
-  int reports = -1;
+  int reports = -1;  // A socket, which also carries the seeds.
   int errors = -1;
-  std::uint64_t next = 0;  // the seed it is at, or all done
+  std::optional<std::uint64_t> seed;         // The seed that it is running.
+  std::optional<std::uint64_t> killed_seed;  // The last seed whose worker was killed.
   RealClock::time_point since;
   std::chrono::nanoseconds used{};  // by then
   std::string received;
@@ -102,8 +121,8 @@ void ask_for_huge_pages() {
   std::free(heap);
 }
 
-[[noreturn]] void run_child(const SimOptions& options, std::uint64_t first, unsigned stride,
-                            int reports, int errors) {
+[[noreturn]] void run_child(const SimOptions& options, std::uint64_t first, int reports,
+                            int errors) {
   ask_for_huge_pages();
   SeedWorker worker(options, [reports](const SeedReport& report) {
     send_report(reports, report);
@@ -114,11 +133,8 @@ void ask_for_huge_pages() {
     if (const auto report = worker.interrupted()) send_report(reports, *report);
     worker.save_histories();
   });
-  for (std::uint64_t done = 0; done < kSeedsOfWorker; ++done) {
-    const std::uint64_t seed = first + done * stride;
-    send_report(reports, worker.run(seed));
-    if (options.last_seed - seed < stride) break;
-  }
+  for (std::optional seed = first; seed; seed = receive_seed(reports))
+    send_report(reports, worker.run(*seed));
   std::fflush(nullptr);
   if (__gcov_dump != nullptr) __gcov_dump();
   _exit(0);
@@ -126,15 +142,15 @@ void ask_for_huge_pages() {
 
 class Sweep {
  public:
-  Sweep(const SimOptions& options, const std::function<bool(const SeedReport&)>& each)
-      : options_(options), each_(each) {
-    const std::uint64_t seeds = options.last_seed - options.first_seed + 1;
+  Sweep(const SimOptions& options, SeedSet seeds,
+        const std::function<bool(const SeedReport&)>& each)
+      : options_(options), each_(each), waiting_(std::move(seeds)) {
     const long processors = ::sysconf(_SC_NPROCESSORS_ONLN);
     const auto wanted =
         options.jobs > 0 ? options.jobs : static_cast<unsigned>(std::max(processors, 1L));
-    stride_ = static_cast<unsigned>(std::min<std::uint64_t>(wanted, seeds));
-    children_.resize(stride_);
-    for (unsigned i = 0; i < stride_; ++i) children_[i].next = options.first_seed + i;
+    children_.resize(std::min<std::uint64_t>(wanted, waiting_.count()));
+    for (Child& child : children_) child.seed = next_seed();
+    began_ = looked_ = RealClock::now();
   }
 
   ~Sweep() {
@@ -148,6 +164,7 @@ class Sweep {
     for (Child& child : children_) start(child);
     while (!stopped_ && any_running()) {
       wait_for_news();
+      excuse_suspension();
       for (Child& child : children_) {
         if (child.pid > 0) look_after(child);
         if (stopped_) return;
@@ -166,18 +183,44 @@ class Sweep {
                        [](const Child& child) { return child.pid > 0; });
   }
 
+  std::optional<std::uint64_t> next_seed() {
+    const bool is_late =
+        began_ && options_.duration && RealClock::now() - *began_ >= *options_.duration;
+    if (waiting_.empty() || is_late) return std::nullopt;
+    const std::uint64_t seed = waiting_.lowest();
+    waiting_.remove({.first = seed, .last = seed});
+    return seed;
+  }
+
+  // If the worker has died meanwhile, ended() finds that out.
+  void send_next_seed(Child& child) {
+    child.seed = child.seeds_done < kSeedsOfWorker ? next_seed() : std::nullopt;
+    if (child.seed)
+      (void)::send(child.reports, &*child.seed, sizeof *child.seed, MSG_NOSIGNAL);
+    else
+      ::shutdown(child.reports, SHUT_WR);
+  }
+
+  // The time for which a scheduler suspends the whole sweep must not make its seeds time out.
+  void excuse_suspension() {
+    const auto now = RealClock::now();
+    if (now - std::exchange(looked_, now) < kLookIntervalMax) return;
+    for (Child& child : children_) child.since = now;
+  }
+
   void start(Child& child) {
-    if (child.next > options_.last_seed) return;
+    if (!child.seed) child.seed = next_seed();
+    if (!child.seed) return;
     int reports[2];
     int errors[2];
-    CHECK(::pipe(reports) == 0 && ::pipe(errors) == 0);
+    CHECK(::socketpair(AF_UNIX, SOCK_STREAM, 0, reports) == 0 && ::pipe(errors) == 0);
     std::fflush(nullptr);
     const pid_t pid = ::fork();
     CHECK(pid >= 0);
     if (pid == 0) {
       ::close(reports[0]);
       ::close(errors[0]);
-      run_child(options_, child.next, stride_, reports[1], errors[1]);
+      run_child(options_, *child.seed, reports[1], errors[1]);
     }
     ::close(reports[1]);
     ::close(errors[1]);
@@ -215,7 +258,7 @@ class Sweep {
         take_reports(child);
         return;
       }
-      if (n == 0) return ended(child);
+      if (n == 0 || errno == ECONNRESET) return ended(child);
     }
     const auto limit = std::chrono::seconds(limit_s());
     const bool worked = used_by(child.pid) - child.used >= limit;
@@ -254,9 +297,9 @@ class Sweep {
         continue;
       }
       ++child.seeds_done;
-      child.next += stride_;
       child.since = RealClock::now();
       child.used = used_by(child.pid);
+      send_next_seed(child);
       if (!each_(*report)) stopped_ = true;
     }
   }
@@ -265,15 +308,19 @@ class Sweep {
   void ended(Child& child) {
     read_errors(child);
     const int status = reap(child);
-    if (child.next > options_.last_seed) return;
-    if (child.seeds_done == kSeedsOfWorker) return start(child);
+    if (!child.seed) return start(child);
+    // A scheduler that ends a job may kill a worker before its parent. A record would keep that
+    // as a failure for good, so the seed fails only if it is killed twice.
+    if (!options_.record_file.empty() && !child.hung && was_killed(status) &&
+        std::exchange(child.killed_seed, child.seed) != child.seed)
+      return start(child);
     SeedReport report = child.interrupted.value_or(SeedReport{});
-    report.seed = child.next;
+    report.seed = *child.seed;
     report.is_replay = options_.plan.has_value();
     report.violation = Violation{.rule = std::string(child.hung ? kTimedOut : kCrashed),
                                  .text = cause(child, status),
                                  .when = TimePoint(report.virtual_time)};
-    child.next += stride_;
+    child.seed.reset();
     if (!each_(report)) {
       stopped_ = true;
       return;
@@ -307,7 +354,9 @@ class Sweep {
 
   const SimOptions& options_;
   const std::function<bool(const SeedReport&)>& each_;
-  unsigned stride_ = 1;
+  SeedSet waiting_;
+  std::optional<RealClock::time_point> began_;  // Set once each worker has its first seed.
+  RealClock::time_point looked_;
   bool stopped_ = false;
   std::vector<Child> children_;
 };
@@ -315,7 +364,12 @@ class Sweep {
 }  // namespace
 
 void run_sweep(const SimOptions& options, const std::function<bool(const SeedReport&)>& each) {
-  Sweep(options, each).run();
+  run_sweep(options, SeedSet({.first = options.first_seed, .last = options.last_seed}), each);
+}
+
+void run_sweep(const SimOptions& options, SeedSet seeds,
+               const std::function<bool(const SeedReport&)>& each) {
+  Sweep(options, std::move(seeds), each).run();
 }
 
 void sweep_in_order(const SimOptions& options, const std::function<bool(const SeedReport&)>& each) {

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <cstddef>
 #include <cstdint>
 #include <cstdio>
 #include <optional>
@@ -13,6 +12,7 @@
 #include "sim/run/explain/failure_report.h"
 #include "sim/run/histories.h"
 #include "sim/run/output_files.h"
+#include "sim/run/recorded_sweep.h"
 #include "sim/run/report.h"
 #include "sim/run/results.h"
 #include "sim/run/seed/player.h"
@@ -27,25 +27,31 @@ class SweepCommand {
       : options_(options),
         has_scenario_(!options.story_file.empty()),
         shows_progress_(!options.single && !options.json && has_terminal()),
-        text_(options.debug.trace_file == "-" ? stderr : stdout) {
-    results_.totals.tries_all =
-        options.hours == 0 && options.days == 0 && !has_scenario_ && !options.run_instead;
+        text_(options.debug.trace_file == "-" ? stderr : stdout),
+        left_({.first = options.first_seed, .last = options.last_seed}) {
+    results_.totals.tries_all = tries_everything(options);
+    results_.totals.requires_coverage = options.requires_coverage;
   }
 
   Result<int> run() {
     if (!options_.failures.empty()) TRY(make_output_directory("--failures", options_.failures));
+    if (!options_.record_file.empty()) TRY(open_record());
     // This also keeps an interrupted sweep from leaving the results of an earlier one.
     if (!options_.junit.empty()) TRY(write_output_file("--junit", options_.junit, ""));
-    run_sweep(options_, [this](const SeedReport& report) { return take(report); });
+    if (!stopped_early_)
+      run_sweep(options_, left_, [this](const SeedReport& report) { return take(report); });
     if (shows_progress_) fmt::print("\r");
     if (!run_error_.empty()) return fail(Errc::io, run_error_);
+    if (record_) TRY(record_->save(results_.totals));
+    if (record_ || options_.duration) results_.not_run = left_;
     TRY(check_input_took_effect());
     if (!keeps_reports() && lowest_failure_)
-      results_.failed.begin()->second.report = explain_failure(options_, *lowest_failure_);
-    if (options_.bug == Bug::none && !stopped_early_)
-      results_.unexercised = results_.totals.missing();
-    else
-      results_.totals.tries_all = false;
+      results_.failed.at(lowest_failure_->seed).report =
+          explain_failure(options_, *lowest_failure_);
+    if (stopped_early_) results_.totals.tries_all = false;
+    results_.unexercised = results_.totals.missing();
+    if (results_.totals.seeds >= SweepReport::kCoverageNoteSeeds)
+      results_.never_reached = results_.totals.never_reached();
     const int external = options_.json ? print_json() : print_text();
     if (!options_.junit.empty())
       TRY(write_output_file("--junit", options_.junit, results_junit(results_, options_)));
@@ -55,11 +61,34 @@ class SweepCommand {
   }
 
  private:
+  Status open_record() {
+    TRY_ASSIGN(record_, RecordedSweep::open(options_, results_));
+    const SeedSet& done = record_->done();
+    left_ = left_.without(done);
+    stopped_early_ = !results_.failed.empty() && stops_at_failure();
+    if (!done.empty() && !options_.json)
+      fmt::print("resuming {}, which has {}: {}\n", check::printable(options_.record_file),
+                 counted(done.count(), "seed"), done.text());
+    return {};
+  }
+
+  // One violation proves that an injected bug is found, but a scenario is rated by how many runs
+  // it fails.
+  [[nodiscard]] bool stops_at_failure() const {
+    return options_.fail_fast || (options_.bug != Bug::none && !has_scenario_);
+  }
+
   // Returns whether the sweep continues.
   bool take(const SeedReport& report) {
     run_error_ = report.error;
     if (!run_error_.empty()) return false;
     results_.totals.add(report);
+    left_.remove({.first = report.seed, .last = report.seed});
+    if (const Status recorded = record_ ? record_->add(report, results_.totals) : Status();
+        !recorded) {
+      run_error_ = recorded.error().text;
+      return false;
+    }
     if (has_scenario_ && !report.swarm.empty()) ++untriggered_;
     if (options_.plan) results_.divergence = compare_with_recording(*options_.plan, report);
     print_progress(report);
@@ -68,9 +97,7 @@ class SweepCommand {
       return true;
     }
     keep_failure(report);
-    // One violation proves that an injected bug is found, but a scenario is rated by how many
-    // runs it fails.
-    stopped_early_ = options_.fail_fast || (options_.bug != Bug::none && !has_scenario_);
+    stopped_early_ = stops_at_failure();
     return !stopped_early_;
   }
 
@@ -83,8 +110,7 @@ class SweepCommand {
     if (options_.plan || options_.workload_file.empty()) return {};
     const std::string file = check::printable(options_.workload_file);
     print_warnings(fmt::format("these transactions of {} never succeeded", file), totals.warnings);
-    const bool any_succeeded = totals.counts[static_cast<std::size_t>(Act::transaction)].ok > 0;
-    if (any_succeeded || totals.warnings.empty()) return {};
+    if (!totals.has_only_failed_transactions()) return {};
     return fail(Errc::invalid, file + ": no transaction succeeded, so the run proves nothing");
   }
 
@@ -154,8 +180,13 @@ class SweepCommand {
     } else if (!options_.single) {
       fmt::print("{}", describe(results_.totals, options_.stats));
     }
+    if (results_.not_run && !left_.empty()) fmt::print("seeds not run: {}\n", left_.text());
     const int external = options_.foreign && !has_scenario_ ? ask_about_histories(options_) : 0;
-    if (!results_.failed.empty()) fmt::print(text_, "{}", results_.failed.begin()->second.report);
+    if (results_.failed.empty()) return external;
+    // A seed that failed before the sweep resumed has no full report.
+    const std::uint64_t shown =
+        lowest_failure_ ? lowest_failure_->seed : results_.failed.begin()->first;
+    fmt::print(text_, "{}", results_.failed.at(shown).report);
     return external;
   }
 
@@ -163,7 +194,9 @@ class SweepCommand {
   const bool has_scenario_;
   const bool shows_progress_;
   std::FILE* const text_;  // Standard output, unless the trace goes there.
+  SeedSet left_;           // The seeds of this shard that have no result yet.
   SweepResults results_;
+  std::optional<RecordedSweep> record_;
   std::optional<SeedReport> lowest_failure_;
   std::string run_error_;
   std::uint64_t untriggered_ = 0;  // Runs in which a step of the scenario never got its moment.

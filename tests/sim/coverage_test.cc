@@ -57,9 +57,16 @@ TEST(Coverage, long_sweep_names_what_it_never_tried) {
   seed.counts[static_cast<std::size_t>(Act::cas)].ok = 0;
   for (std::uint64_t i = 0; i + 1 < SweepReport::kCoverageSeeds; ++i) sum.add(seed);
   EXPECT_TRUE(sum.missing().empty());
+  EXPECT_TRUE(describe(sum, false).contains("\nnote: not reached"));
   sum.add(seed);
   const std::vector<std::string> expected = {"clog", "invariant: entry timestamp decreased", "cas"};
   EXPECT_EQ(sum.missing(), expected);
+  EXPECT_TRUE(describe(sum, false).contains("\nerror: the sweep never exercised: clog; "));
+
+  SweepReport fixed_seeds;
+  fixed_seeds.requires_coverage = true;
+  fixed_seeds.add(seed);
+  EXPECT_EQ(fixed_seeds.missing(), expected);
 }
 
 TEST(Coverage, report_survives_its_way_from_a_worker) {
