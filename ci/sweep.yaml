@@ -1,8 +1,9 @@
 # The simulator's seeds, spread over the machines of a Kubernetes cluster: each pod takes its part of them.
-# Run `ci/images sim`, load the image into the cluster (or push it to your own registry and change `image`), then:
+# Run `ci/images sim`, load the image into the cluster (or push it to your own registry and change `image`), and
+# create a ReadWriteMany PersistentVolumeClaim named lockstep-sweep for the records. Then:
 #   kubectl apply -f ci/sweep.yaml
-# A pod fails if one of its seeds does, and its log ends with the failure report. See docs/testing/ci.md.
-# Anywhere else: lockstep-sim --seeds 1..1000000 --shard I/16 on machine I = 0 to 15.
+# A pod fails if one of its seeds does, and its log ends with the failure report. A pod that is lost is replaced,
+# and resumes its record. ci/examples/kubernetes-merge.yaml merges the records. See docs/testing/ci.md.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -11,16 +12,35 @@ spec:
   completionMode: Indexed
   completions: 16
   parallelism: 16
-  # The others go on when one has found something; to run the same seeds again would show the same.
-  backoffLimitPerIndex: 0
+  backoffLimitPerIndex: 3
   maxFailedIndexes: 16
+  podFailurePolicy:
+    rules:
+      # An eviction or a lost node does not count against the limit.
+      - action: Ignore
+        onPodConditions: [{type: DisruptionTarget, status: "True"}]
+      # A failing seed or a refused record would only fail again. The other pods go on.
+      - action: FailIndex
+        onExitCodes: {operator: In, values: [1, 2]}
   template:
     spec:
       restartPolicy: Never
+      terminationGracePeriodSeconds: 1  # The record survives SIGKILL.
+      securityContext: {fsGroup: 1000}
       containers:
         - name: sim
           image: localhost/lockstep/sim:latest
           imagePullPolicy: IfNotPresent
-          args: ["--seeds=1..1000000", "--shard=$(JOB_COMPLETION_INDEX)/16", "--jobs=2", "--fail-fast"]
+          args:
+            - --seeds=1..1000000
+            - --shard=$(JOB_COMPLETION_INDEX)/16
+            - --jobs=2
+            - --fail-fast
+            - --record=/records/shard-$(JOB_COMPLETION_INDEX).json
+            - --failures=/records/failures
           resources:
             requests: {cpu: "2", memory: 1Gi}
+          volumeMounts: [{name: records, mountPath: /records}]
+      volumes:
+        - name: records
+          persistentVolumeClaim: {claimName: lockstep-sweep}
