@@ -22,9 +22,12 @@ ReadCells run_queries(PlainSqlite& database, const RequestRecord& read) {
   if (read.queries.empty()) return std::nullopt;
   std::vector<sql::Cell> cells;
   for (const std::string& bytes : read.queries) {
-    const auto command = wire::decode_command(bytes);
+    auto command = wire::decode_command(bytes);
     if (!command) return std::nullopt;
-    for (const wire::Statement& statement : command->statements) {
+    for (wire::Statement& statement : command->statements) {
+      // Hrana allows a name with its prefix, which PlainSqlite would not bind.
+      for (wire::Parameter& parameter : statement.parameters)
+        if (parameter.name.find_first_of(":@$?") == 0) parameter.name.remove_prefix(1);
       // Both runs get the read's time and the same random numbers.
       database.set_stamp(read.wall_time, {});
       const sql::StatementResult result = database.read(statement);
