@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "sim/machine/util/excluded.h"
 #include "wire/joined_command.h"
 
 namespace lockstep::sim {
@@ -18,6 +19,14 @@ bool KeyOracle::executes(const wire::Command& command, const sql::CommandResult&
   if (key.empty()) return true;
   const bool is_numbered = wire::is_numbered(key);
   Stored& stored = keys_[std::string(is_numbered ? wire::sender_part(key) : key)];
+  if (is_numbered && result.error == wire::kMayHaveRun) {
+    if (possible_ <= retention_.count_min)
+      violations_.report(now_, "idempotency key kept for the wrong time",
+                         fmt::format("a queued batch was refused because its key may have expired, "
+                                     "but only {} keys were stored",
+                                     possible_));
+    return false;
+  }
   if (key <= stored.key && (is_numbered || !has_expired(stored, result))) return false;
   skip(command);
   if (!is_numbered) ++certain_;
@@ -42,6 +51,7 @@ bool KeyOracle::has_expired(const Stored& stored, const sql::CommandResult& resu
                     "kept, and up to {} for {} ms",
                     stored.key, is_known ? "still known" : "forgotten", age_ms, newer,
                     retention_.count_min, retention_.count_max, retention_.age_ms));
+  static_assert(excluded("keys between their limits"));
   return !is_known;
 }
 

@@ -9,6 +9,7 @@ namespace lockstep::wire {
 namespace {
 
 constexpr std::size_t kNumberBytes = sizeof(std::uint64_t);
+constexpr std::uint64_t kIndexedBit = std::uint64_t{1} << 63U;
 
 }  // namespace
 
@@ -28,6 +29,19 @@ bool is_numbered(std::string_view key) {
 std::string_view sender_part(std::string_view key) {
   CHECK(is_numbered(key));
   return key.substr(0, key.size() - kNumberBytes);
+}
+
+std::string indexed_key(std::string_view sender, LogIndex earliest) {
+  return numbered_key(sender, kIndexedBit | earliest.value);
+}
+
+std::optional<LogIndex> earliest_index_of(std::string_view key) {
+  if (!is_numbered(key)) return std::nullopt;
+  std::uint64_t number = 0;
+  for (const char byte : key.substr(key.size() - kNumberBytes))
+    number = (number << 8U) | static_cast<std::uint8_t>(byte);
+  if ((number & kIndexedBit) == 0) return std::nullopt;
+  return LogIndex{number & ~kIndexedBit};
 }
 
 std::uint32_t statements_in(std::string_view command) {

@@ -317,7 +317,8 @@ void take_batches(Context& context, WriteQueue& queue) {
       },
       [&context](env::Task work, env::Task done) {
         context.node.aside(std::move(work), std::move(done));
-      });
+      },
+      [&context] { return context.node.core().commit(); }, context.options.log);
 }
 
 std::string queue_json(const WriteQueue& queue) {

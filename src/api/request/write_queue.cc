@@ -36,6 +36,12 @@ std::uint64_t errors_in(const sql::CommandResult& result) {
   return static_cast<std::uint64_t>(std::ranges::count_if(result.statements, &sql::failed));
 }
 
+bool may_have_taken_effect(const Error& error) {
+  constexpr std::array kWithoutEffect = {Errc::not_leader, Errc::no_leader, Errc::busy,
+                                         Errc::refused, Errc::invalid};
+  return !error.failed_in_execution && std::ranges::count(kWithoutEffect, error.code) == 0;
+}
+
 // Whether `word`, in lower case, occurs in `text` and is not the beginning of a longer word.
 bool has_word(std::string_view text, std::string_view word) {
   const auto same = [](char a, char lower) { return a == lower || a == lower - 'a' + 'A'; };
@@ -69,13 +75,16 @@ WriteQueue::WriteQueue(Options options) : options_(std::move(options)) {
   CHECK(options_.capacity > 0 && options_.batch_size > 0);
 }
 
-void WriteQueue::attach(const env::Clock& clock, env::Turns& turns, SendFn send, AsideFn aside) {
+void WriteQueue::attach(const env::Clock& clock, env::Turns& turns, SendFn send, AsideFn aside,
+                        CommitFn commit_index, LogSink* log) {
   CHECK(!attached_);
   attached_.emplace();
   clock_ = &clock;
   turns_ = &turns;
   send_ = std::move(send);
   aside_ = std::move(aside);
+  commit_index_ = std::move(commit_index);
+  log_ = log;
   // As in rqlite: nanoseconds since 1970, and one more for each request.
   constexpr std::int64_t kNanoseconds = 1'000'000;
   if (last_sequence_ == 0)
@@ -89,6 +98,8 @@ void WriteQueue::detach() {
   attached_.reset();
   send_ = nullptr;
   aside_ = nullptr;
+  commit_index_ = nullptr;
+  is_in_doubt_ = is_in_doubt_ || sent_;
   sent_ = false;
   looks_at_ = kNever;
   std::vector<DoneFn> nobody;
@@ -197,10 +208,11 @@ void WriteQueue::send() {
       batch, [](const Item& item) { return wire::statements_in(item.command.view()) > 0; });
   sent_ = true;
   if (!asks) return answered(node::Answer{});
-  if (tries_ == 0 || LOCKSTEP_BUG(batch_renumbered)) ++number_;
+  if (tries_ == 0 || LOCKSTEP_BUG(batch_renumbered))
+    number_ = std::max(number_, commit_index_()).next();
   if (tries_++ > 0) ++status_.retries;
   if (!given_up_) return send_joined(batch);
-  send_(wire::join_commands({}, wire::numbered_key(options_.name, number_), false),
+  send_(wire::join_commands({}, wire::indexed_key(options_.name, number_), false),
         attached_->guard([this](Result<node::Answer> answer) { answered(std::move(answer)); }));
 }
 
@@ -219,7 +231,7 @@ void WriteQueue::send_joined(const Items& batch) {
   for (const Item& item : batch) commands.push_back(item.command);
   const auto joined = std::make_shared<std::string>();
   auto join = [joined, transaction, commands = std::move(commands),
-               key = wire::numbered_key(options_.name, number_)] {
+               key = wire::indexed_key(options_.name, number_)] {
     std::vector<std::string_view> views;
     for (const Blob& command : commands) views.push_back(command.view());
     *joined = wire::join_commands(views, key, transaction);
@@ -233,6 +245,7 @@ void WriteQueue::send_joined(const Items& batch) {
 void WriteQueue::answered(Result<node::Answer> answer) {
   CHECK(sent_);
   if (!answer) return retry(answer.error());
+  if (answer->result.error == wire::kMayHaveRun) return key_may_have_expired(answer->raft_index);
   if (given_up_) return fenced(answer->result.key_taken);
   const bool is_long = sql::is_long(answer->result);
   const auto summary = std::make_shared<Summary>();
@@ -246,6 +259,7 @@ void WriteQueue::retry(const Error& error) {
       error.code == Errc::invalid ||
       (error.failed_in_execution && ++execution_failures_ >= kExecutionFailuresMax);
   if (is_final && !given_up_) given_up_ = error.text;
+  if (may_have_taken_effect(error)) is_in_doubt_ = true;
   sent_ = false;
   status_.waits_for = error.text;
   next_try_ = clock_->now() + pause_after(tries_);
@@ -268,6 +282,28 @@ void WriteQueue::fenced(bool was_applied) {
     batches_.emplace_front().push_back(std::move(item));
 }
 
+void WriteQueue::key_may_have_expired(LogIndex answered_at) {
+  if (!is_in_doubt_) {
+    // No copy has run, so the batch is as good as new.
+    number_ = std::max(number_, answered_at).next();
+    sent_ = false;
+    return look_at(clock_->now());
+  }
+  given_up_.reset();
+  Items batch = take_batch();
+  if (log_ != nullptr)
+    log_->write(LogLevel::error, "queue",
+                "gave up the queued writes with the sequence numbers " +
+                    std::to_string(batch.front().sequence) + " to " +
+                    std::to_string(batch.back().sequence) +
+                    ", because their idempotency key may have expired before this node learned "
+                    "their outcome. Check whether the database has them");
+  settle(std::move(batch), {.raft_index = {},
+                            .errors = 1,
+                            .first_error = std::string(wire::kMayHaveRun),
+                            .is_dropped = true});
+}
+
 WriteQueue::Summary WriteQueue::summary_of(const node::Answer& answer) {
   return {.raft_index = answer.raft_index,
           .statements = answer.result.statements.size(),
@@ -282,6 +318,7 @@ WriteQueue::Items WriteQueue::take_batch() {
   status_.waits_for.clear();
   next_try_ = {};
   tries_ = execution_failures_ = 0;
+  is_in_doubt_ = false;
   Items batch = std::move(batches_.front());
   batches_.pop_front();
   look_at(clock_->now());
@@ -343,10 +380,10 @@ void WriteQueue::settle(Items batch, const Summary& summary) {
                    .is_dropped = summary.is_dropped};
   };
   if (summary.errors > 0) {
-    CHECK(batch.size() == 1);
-    ++status_.failed;
-    failures_.push_back(outcome_of(batch.front()));
-    if (failures_.size() > kFailuresMax) failures_.pop_front();
+    CHECK(batch.size() == 1 || summary.is_dropped);
+    status_.failed += batch.size();
+    for (const Item& item : batch) failures_.push_back(outcome_of(item));
+    while (failures_.size() > kFailuresMax) failures_.pop_front();
   }
   // Last: they may come back with more.
   for (Item& item : batch)

@@ -6,7 +6,7 @@
 // request feels another's errors, its BEGIN, its PRAGMA or what it costs.
 //
 // One batch is under way at a time, in the order in which requests came. It has a number of this
-// queue's (wire::numbered_key), and is sent again until its fate is known: it happens once, however
+// queue's (wire::indexed_key), and is sent again until its fate is known: it happens once, however
 // often leaders change. The queue is memory only: what has not been written when the process dies
 // is lost, but it outlives a node that is opened again (attach(), detach()).
 //
@@ -14,6 +14,9 @@
 // of memory or disk space is given up. Each of its requests then runs alone, and one that is given
 // up alone is dropped and reported as failed. An earlier copy of the batch may have been applied,
 // or may still arrive. So an empty batch with the same number, the fence, is committed first.
+//
+// A batch whose outcome stays unknown until its key may have expired is not run again. Its
+// requests are reported as failed, and the node logs an error.
 //
 // Turns only.
 #pragma once
@@ -26,6 +29,7 @@
 #include <vector>
 
 #include "base/blob.h"
+#include "base/log.h"
 #include "base/result.h"
 #include "env/clock.h"
 #include "env/turns.h"
@@ -53,7 +57,8 @@ class WriteQueue {
     LogIndex raft_index;       // of the entry that did it; {0}: it asked for nothing
     std::uint64_t errors = 0;  // statements that failed, or 1 if the request failed as a whole
     std::string first_error;
-    bool is_dropped = false;  // it was given up, and has had no effect
+    bool is_dropped =
+        false;  // it was given up: without effect, unless first_error is wire::kMayHaveRun
   };
   struct Status {
     std::uint64_t requests = 0;       // that are not written yet
@@ -71,11 +76,15 @@ class WriteQueue {
   using SendFn = std::function<void(std::string command, node::AnswerFn done)>;
   // As node::Node::aside(): for what is long.
   using AsideFn = std::function<void(env::Task work, env::Task done)>;
+  // Returns an index that is known to be committed.
+  using CommitFn = std::function<LogIndex()>;
 
   explicit WriteQueue(Options options);
 
   // A node is there that takes batches, until detach(). What was under way is sent again.
-  void attach(const env::Clock& clock, env::Turns& turns, SendFn send, AsideFn aside);
+  // `log` may be null.
+  void attach(const env::Clock& clock, env::Turns& turns, SendFn send, AsideFn aside,
+              CommitFn commit_index, LogSink* log);
   // Nobody is told any more what comes of the requests that are here: their `done` is destroyed.
   void detach();
 
@@ -131,6 +140,7 @@ class WriteQueue {
   static Summary summary_of(const node::Answer& answer);
   void retry(const Error& error);
   void fenced(bool was_applied);
+  void key_may_have_expired(LogIndex answered_at);
   Items take_batch();
   void conclude(const Summary& summary);
   void split(Items batch, const Summary& summary);
@@ -148,7 +158,8 @@ class WriteQueue {
   std::function<void()> empty_;
 
   std::deque<Items> batches_;        // the first is under way; what was split off from it follows
-  std::uint64_t number_ = 0;         // of the first
+  LogIndex number_;                  // of the first; no earlier entry can have carried it out
+  bool is_in_doubt_ = false;         // a copy of the first may have been carried out
   unsigned tries_ = 0;               // of the first
   unsigned execution_failures_ = 0;  // of the first
   std::optional<std::string> given_up_;  // why the first is; its fence is sent in its place
@@ -159,6 +170,8 @@ class WriteQueue {
   env::Turns* turns_ = nullptr;
   SendFn send_;
   AsideFn aside_;
+  CommitFn commit_index_;
+  LogSink* log_ = nullptr;
   TimePoint looks_at_ = kNever;
   std::optional<node::Lifeline> attached_;
 };

@@ -23,7 +23,8 @@ constexpr const char* kSql[] = {
     kInsertKey,
     "UPDATE sqlite_lockstep_keys SET hash=?,key=?,request=?,stamp=?,entry=?,answer=? WHERE id=?",
     "DELETE FROM sqlite_lockstep_keys WHERE id=?",
-    "UPDATE sqlite_lockstep_keys SET entry=? WHERE id=?"};
+    "UPDATE sqlite_lockstep_keys SET entry=? WHERE id=?",
+    "SELECT entry FROM sqlite_lockstep_keys WHERE id>=? ORDER BY id LIMIT 1"};
 
 // What one answer may take, with the pages of both trees that may have to be split, and the table.
 constexpr std::uint32_t kPagesMax = KeyedAnswers::kAnswerBytesMax / 4096 + 64;
@@ -149,8 +150,27 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
     }
     sqlite3_reset(row);
     if (found) return found;
+    if (const auto earliest = wire::earliest_index_of(command.key); earliest && id == 0) {
+      TRY_ASSIGN(const bool is_in_doubt, may_have_forgotten(*earliest));
+      if (is_in_doubt) return whole_error(std::string(wire::kMayHaveRun));
+    }
   }
   return std::nullopt;
+}
+
+// Rows expire in the order of their ids, and a sender's row is overwritten only among the newest
+// count_min / 2. So the rows that far behind an expired one were all written after it.
+Result<bool> KeyedAnswers::may_have_forgotten(LogIndex index) {
+  const auto oldest = index_->oldest();
+  if (!oldest || index_->newest() <= retention_.count_min) return false;
+  const std::int64_t distance = std::max<std::int64_t>(retention_.count_min / 2, 1);
+  TRY_ASSIGN(sqlite3_stmt* const row, statement(entry_from));
+  sqlite3_bind_int64(row, 1, std::min(oldest->id - 1 + distance, index_->newest()));
+  TRY_ASSIGN(const int code, step(row));
+  const bool is_later =
+      code == SQLITE_ROW && sqlite3_column_int64(row, 0) >= as_integer(index.value);
+  sqlite3_reset(row);
+  return is_later;
 }
 
 // Free pages count as room, so that a stream which sends a key with every commit can delete rows

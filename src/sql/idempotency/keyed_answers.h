@@ -65,7 +65,7 @@ class KeyedAnswers {
   Status move(std::int64_t row, LogIndex at);
 
  private:
-  enum Which : std::uint8_t { all, by_id, insert, replace, remove, set_entry, count_ };
+  enum Which : std::uint8_t { all, by_id, insert, replace, remove, set_entry, entry_from, count_ };
   // Prepared and reset.
   Result<sqlite3_stmt*> statement(Which which);
   // SQLITE_ROW or SQLITE_DONE.
@@ -76,6 +76,8 @@ class KeyedAnswers {
   Result<std::int64_t> look_up(const wire::Command& command);
   // The row of the command's sender, if it is to be written anew where it stands.
   Result<std::optional<std::int64_t>> row_to_replace(const wire::Command& command);
+  // Whether a row that the entry at `index` or a later one has written may have expired.
+  Result<bool> may_have_forgotten(LogIndex index);
   Status forget_row(std::int64_t id);
   Status forget_oldest(WallTime now);
   static void on_rollback(void* self);

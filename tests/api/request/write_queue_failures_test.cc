@@ -2,6 +2,7 @@
 // requests that leave state in the connection.
 #include "node/write/write.h"
 #include "tests/api/request/write_queue_fixture.h"
+#include "wire/joined_command.h"
 
 namespace lockstep::api {
 namespace THIS_FILE {
@@ -54,6 +55,46 @@ TEST_F(WriteQueueFailures, a_stopped_batch_whose_earlier_copy_was_applied_does_n
   ASSERT_EQ(outcomes_.size(), 2U);
   EXPECT_EQ(outcomes_[1].raft_index, LogIndex{9});
   EXPECT_EQ(queue_->status().failed, 0U);
+}
+
+TEST_F(WriteQueueFailures, a_batch_in_doubt_is_given_up_once_its_key_may_have_expired) {
+  send_batch({"a", "b"});
+  refuse({Errc::unknown, "leadership lost"});
+  answer_failed_whole(std::string(wire::kMayHaveRun));
+  turns_.run_for(seconds(5));
+  EXPECT_EQ(texts(), (Strings{"!a b", "!a b"}));
+  ASSERT_EQ(outcomes_.size(), 2U);
+  EXPECT_TRUE(outcomes_[1].is_dropped);
+  EXPECT_EQ(outcomes_[1].first_error, wire::kMayHaveRun);
+  EXPECT_EQ(queue_->failures().size(), 2U);
+  EXPECT_EQ(queue_->status().requests, 0U);
+  ASSERT_EQ(errors_.size(), 1U);
+  EXPECT_TRUE(errors_[0].contains(std::to_string(outcomes_[1].sequence))) << errors_[0];
+}
+
+TEST_F(WriteQueueFailures, a_fence_whose_key_may_have_expired_lets_no_request_run_again) {
+  send_batch({"a", "b"});
+  refuse({Errc::unknown, "leadership lost"});
+  refuse(node::write_cancelled());
+  answer_failed_whole(std::string(wire::kMayHaveRun));
+  EXPECT_EQ(texts(), (Strings{"!a b", "!a b", ""}));
+  EXPECT_EQ(queue_->status().failed, 2U);
+}
+
+TEST_F(WriteQueueFailures, a_batch_that_never_ran_gets_a_new_key_however_long_it_has_waited) {
+  committed_ = LogIndex{40};
+  send_batch({"a"});
+  refuse({Errc::no_leader, "no leader"});
+  node::Answer too_old;
+  too_old.result.error = wire::kMayHaveRun;
+  too_old.raft_index = LogIndex{90};
+  answer(std::move(too_old));
+  answer_ok(1, 91);
+  EXPECT_EQ(wire::earliest_index_of(sent(1).key), LogIndex{41});
+  EXPECT_EQ(wire::earliest_index_of(sent(2).key), LogIndex{91});
+  ASSERT_EQ(outcomes_.size(), 1U);
+  EXPECT_EQ(outcomes_[0].errors, 0U);
+  EXPECT_TRUE(errors_.empty());
 }
 
 TEST_F(WriteQueueFailures, a_request_that_never_finds_disk_space_is_dropped) {

@@ -16,7 +16,7 @@ namespace lockstep::api {
 using Strings = std::vector<std::string>;
 using Outcomes = std::vector<WriteQueue::Outcome>;
 
-class WriteQueueTest : public testing::Test {
+class WriteQueueTest : public testing::Test, public LogSink {
  protected:
   void begin(WriteQueue::Options options = {}) {
     options.name = "q";
@@ -33,7 +33,8 @@ class WriteQueueTest : public testing::Test {
         [](env::Task work, env::Task done) {
           work();
           done();
-        });
+        },
+        [this] { return committed_; }, this);
   }
   // A request of one statement for each text.
   std::uint64_t put(const Strings& texts, bool transaction = false) {
@@ -86,7 +87,12 @@ class WriteQueueTest : public testing::Test {
     done.raft_index = {1};
     answer(std::move(done));
   }
+  void write(LogLevel level, std::string_view, std::string_view line) override {
+    if (level == LogLevel::error) errors_.emplace_back(line);
+  }
 
+  LogIndex committed_;
+  Strings errors_;
   ManualClock clock_;
   ManualTurns turns_{clock_};
   std::vector<std::string> sent_;

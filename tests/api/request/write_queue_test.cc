@@ -93,9 +93,9 @@ TEST_F(WriteQueueTest, each_batch_has_a_key_and_keeps_it_until_its_fate_is_known
   turns_.run_for(seconds(1));
   answer_ok(1, 3);
   EXPECT_EQ(texts(), (Strings{"a", "a", "a", "b"}));
-  EXPECT_EQ(sent(0).key, wire::numbered_key("q", 1));
+  EXPECT_EQ(sent(0).key, wire::indexed_key("q", LogIndex{1}));
   EXPECT_EQ(sent(2).key, sent(0).key);
-  EXPECT_EQ(sent(3).key, wire::numbered_key("q", 2));
+  EXPECT_EQ(sent(3).key, wire::indexed_key("q", LogIndex{2}));
   EXPECT_EQ(queue_->status().retries, 2u);
   EXPECT_EQ(queue_->status().waits_for, "");
 }

@@ -240,6 +240,29 @@ TEST_F(KeyedAnswersTest, a_sender_that_goes_on_is_not_among_the_oldest) {
   EXPECT_EQ(value(), "v [] 4");
 }
 
+// The first batch has a row of its own, and the second overwrites that row after three other keys.
+TEST(KeyedAnswers, a_queued_batch_runs_once_however_many_keys_follow_it) {
+  Rig rig({.keys = {.count_min = 8, .count_max = 12}});
+  rig.run({"CREATE TABLE n AS SELECT 0 AS v"});
+  const auto next_batch = [&rig] {
+    return command({kAdd}, keyed(wire::indexed_key("q", rig.database->status().applied.next())));
+  };
+  const auto error_of = [&rig](const std::string& batch) {
+    return rig.writer->write(batch).value().error;
+  };
+  ASSERT_EQ(error_of(next_batch()), "");
+  for (const char* key : {"a", "b", "c"}) rig.run({"SELECT 1"}, keyed(key));
+  const std::string batch = next_batch();
+  ASSERT_EQ(error_of(batch), "");
+  for (int i = 0; i < 20; ++i) {
+    rig.run({"SELECT 1"}, keyed(std::to_string(i)));
+    EXPECT_EQ(error_of(batch), i < 8 ? "" : wire::kMayHaveRun) << i;
+  }
+  EXPECT_EQ(rig.query({"SELECT v FROM n"}), "v [] 2");
+  EXPECT_EQ(error_of(next_batch()), "");
+  EXPECT_EQ(rig.query({"SELECT v FROM n"}), "v [] 3");
+}
+
 TEST_F(KeyedAnswersTest, a_long_answer_is_not_kept_but_what_it_did_is_not_done_again) {
   const std::vector<Text> texts = {"UPDATE n SET v = v + 1 RETURNING zeroblob(2000000)"};
   rig.run(texts, keyed("a"));
