@@ -36,6 +36,23 @@ StreamError time_out_error(const std::string& what, Duration limit, const std::s
                                             to_string(limit) + " (" + flag + ")"};
 }
 
+bool may_commit(const Step& step) {
+  return step.key || std::ranges::any_of(step.commands, [](const Blob& command) {
+           return sql::transaction_control_of(sql_of(command)) == sql::TransactionControl::commit;
+         });
+}
+
+// The owner of a concurrent transaction is not told when that gives way, so several steps may claim
+// to have had the writer. A locking transaction reserves no keys and no rows. It therefore lets a
+// concurrent one pass only if it may have seen that one's commit in an entry that was lost.
+int rank_in_takeover(const Step& step, bool is_locking, const raft::Core& core) {
+  if (!step.holds_writer) return 3;
+  const bool has_seen_only_kept_entries =
+      step.seen < core.first_index() || core.term_at(step.seen).value_or(core.term()) < core.term();
+  if (is_locking && has_seen_only_kept_entries) return 0;
+  return is_locking || may_commit(step) ? 1 : 2;
+}
+
 }  // namespace
 
 bool StepServer::is_concurrent() const {
@@ -295,8 +312,10 @@ void StepServer::check_takeover() {
   takeover_.end();
   std::vector<StreamId> collected = std::exchange(collected_, {});
   std::ranges::sort(collected, std::ranges::greater(), [this](StreamId id) {
-    const Step& step = guests_.at(id)->running->step;
-    return std::tuple(!step.holds_writer, step.seen.value, id);
+    const Guest& guest = *guests_.at(id);
+    const Step& step = guest.running->step;
+    const bool is_locking = guest.transaction && guest.transaction->is_locking;
+    return std::tuple(rank_in_takeover(step, is_locking, consensus_.core()), step.seen.value, id);
   });
   for (const StreamId id : collected) {
     Guest& guest = *guests_.at(id);

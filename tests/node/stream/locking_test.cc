@@ -160,6 +160,26 @@ TEST_F(Locking, a_waiting_transaction_does_not_pass_a_commit_that_a_transfer_has
   EXPECT_EQ(run(second, "COMMIT"), "ok");
 }
 
+TEST_F(Locking, a_transaction_that_gave_way_does_not_pass_an_exclusive_one_in_a_transfer) {
+  begin_streams();
+  set_concurrent();
+  const std::size_t target = follower();
+  owner_ = leader_;
+  const auto concurrent = open();
+  const auto exclusive = open();
+  ASSERT_EQ(run_all(concurrent, {"BEGIN", kSmall}), "ok | ok");
+  ASSERT_EQ(outcome(send(leader_, "DELETE FROM t WHERE k=1")), "ok");
+  ASSERT_EQ(run_all(exclusive, {"BEGIN EXCLUSIVE", kInsert}), "ok | 3");
+  const Pending waiting = start(concurrent, {kInsert, "COMMIT"});
+  world->machine(leader_).as_step([&](node::Node& node) {
+    node.transfer_leadership(NodeId{world->machine(target).name()}, [](auto) {});
+  });
+  ASSERT_TRUE(until([&] { return world->leader() == target; }));
+  world->run_for(milliseconds(200));
+  EXPECT_EQ(run(exclusive, "COMMIT"), "ok");
+  EXPECT_EQ(wait(waiting), "4 | ok");
+}
+
 TEST_F(Locking, exclusive_workers_take_turns_after_a_stall_however_long_they_work) {
   begin_streams();
   EXPECT_EQ(run_workers_after_a_stall("BEGIN EXCLUSIVE", seconds(4)), kInTurn);
