@@ -180,8 +180,10 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
   const bool is_judged =
       asked.is_judged && answer.raft_index && answer.outcome == check::Outcome::ok;
   if (is_judged)
-    record.given.emplace(*answer.raft_index,
-                         GivenAnswer{task.act, task.seed, seen.exchange.response.body});
+    record.given.emplace(
+        *answer.raft_index,
+        GivenAnswer{task.act, task.seed, seen.exchange.response.body,
+                    TimePoint(Duration(seen.called)), TimePoint(Duration(seen.returned))});
   return std::nullopt;
 }
 

@@ -42,6 +42,8 @@ struct GivenAnswer {
   Act act = Act::any;
   std::uint64_t request = 0;  // its seed
   std::string body;
+  TimePoint sent = {};
+  TimePoint received = {};
 };
 
 // To one that only read: of the state behind one of these entries.

@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "sim/judges/differential.h"
+#include "sim/machine/util/excluded.h"
 #include "wire/command.h"
 
 namespace lockstep::sim {
@@ -72,7 +73,8 @@ Result<CommittedLog> replay_committed(const RaftOracle& raft, const WireOracle& 
     std::uint64_t request = 0;
     for (const ExecutedWrite& write : writes.writes(index, term)) {
       TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
-      if (hit_a_limit(command, write.result)) continue;
+      if (hit_a_limit(command, write.result) && excluded("writes that hit a resource limit"))
+        continue;
       // What has a key happens once.
       if (!command.key.empty() && !keys.emplace(command.key).second) continue;
       const std::size_t before = log.writes.size();

@@ -80,6 +80,13 @@ bool met_a_bound(const std::string& answer) {
          answer.contains("database or disk is full") || answer.contains("rolled back (");
 }
 
+std::int64_t last_plan_row(PlainSqlite& plain) {
+  const std::string query = fmt::format("SELECT coalesce(max(id), 0) FROM {}", PlanRows::kTable);
+  const sql::StatementResult result = plain.read({query, {}});
+  const auto* const rows = std::get_if<sql::Rows>(&result.outcome);
+  return rows == nullptr ? 0 : std::get<std::int64_t>(rows->cells.at(0));
+}
+
 bool is_load(const wire::Command& command) {
   return wire::load_form(command).has_value();
 }
@@ -122,6 +129,7 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
     TRY_ASSIGN(const std::string before, file());
     schema.emplace(before, PlainSqlite(before).root_pages());
   }
+  static_assert(excluded("the code that applies pages"));
   TRY(database_->apply({&entry, 1}));
   if (schema) {
     TRY_ASSIGN(const std::string after, file());
@@ -170,10 +178,13 @@ void Differential::follow_stream(const ExecutedWrite& write, LogIndex index) {
 
 void Differential::judge_seed(const wire::Command& command, LogIndex index) {
   violations_.judged("random seed reused");
-  if (seeds_.emplace(command.seed.low, command.seed.high).second || violations_.any()) return;
-  violations_.report(
-      now_, "random seed reused",
-      fmt::format("index {}: {} has the seed of an earlier write", index.value, text_of(command)));
+  const bool is_new =
+      seed_halves_.insert(command.seed.low).second && seed_halves_.insert(command.seed.high).second;
+  static_assert(excluded("random seeds"));
+  if (is_new || violations_.any()) return;
+  violations_.report(now_, "random seed reused",
+                     fmt::format("index {}: {} repeats 64 bits of an earlier seed", index.value,
+                                 text_of(command)));
 }
 
 bool Differential::is_executed(const wire::Command& command, const sql::CommandResult& result) {
@@ -190,7 +201,7 @@ bool Differential::is_executed(const wire::Command& command, const sql::CommandR
 Differential::Unknown Differential::follow(const wire::Command& command, const ExecutedWrite& write,
                                            LogIndex index,
                                            const std::optional<ReplicaSchema>& schema) {
-  if (is_load(command)) return Unknown::all;
+  if (is_load(command) && excluded("the database after a load")) return Unknown::all;
   const bool skips_keys = !write.reserved.empty();
   if (skips_keys && !schema && excluded("reserved rowids during a schema change"))
     return Unknown::all;
@@ -200,9 +211,12 @@ Differential::Unknown Differential::follow(const wire::Command& command, const E
       has_few_steps_ || command.db_timeout > Duration::zero() || !is_plenty(command.room);
   if (is_bounded && met_a_bound(said) && excluded("writes that hit a resource limit"))
     return is_all_or_nothing(command) ? Unknown::counters : Unknown::all;
+  const bool adds_plan_rows = PlanRows::may_add_rows(command);
+  const std::int64_t last_before = adds_plan_rows ? last_plan_row(*plain_) : 0;
   const std::string right = text_of(
       plain_->run(command, skips_keys ? schema->keys_above(write.reserved, plain_->root_pages())
                                       : KeyChoice()));
+  if (adds_plan_rows) plan_rows_.note(command, last_before, last_plan_row(*plain_));
   const auto optimizes = [](const wire::Statement& each) { return each.sql == "PRAGMA optimize"; };
   if (std::ranges::any_of(command.statements, optimizes) && excluded("query plans of writes"))
     return Unknown::all;
@@ -243,10 +257,12 @@ Status Differential::take_counters() {
 Result<std::string> Differential::table_difference() {
   TRY_ASSIGN(std::string bytes, file());
   auto found = PlainSqlite(std::move(bytes)).tables();
-  for (const auto& [name, rows] : plain_->tables()) {
+  for (auto& [name, rows] : plain_->tables()) {
     if (name.starts_with(kHranaPrefix)) continue;
-    // Its rows are taken from queries without ORDER BY (sim/clients/evolution.h).
-    if (name == "er" && excluded("query plans of writes")) continue;
+    if (name == PlanRows::kTable && excluded("query plans of writes")) {
+      plan_rows_.hide_values(found[name]);
+      plan_rows_.hide_values(rows);
+    }
     violations_.judged("rows differ from plain SQLite");
     // The change workload fills these with CREATE TABLE AS SELECT, so the query plan decides which
     // row gets which ID. A connection that has created an index may plan unlike a new one.

@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "sim/judges/inputs/plan_rows.h"
 #include "sim/judges/key_oracle.h"
 #include "sim/judges/lineage/entry_lineage.h"
 #include "sim/judges/plain_sqlite.h"
@@ -79,7 +80,8 @@ class Differential {
   std::unique_ptr<sql::Database> database_;
   std::optional<PlainSqlite> plain_;
   KeyOracle keys_;
-  std::set<std::pair<std::uint64_t, std::uint64_t>> seeds_;
+  PlanRows plan_rows_;
+  std::set<std::uint64_t> seed_halves_;
 };
 
 }  // namespace lockstep::sim

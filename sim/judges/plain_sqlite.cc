@@ -357,6 +357,7 @@ PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
   define("rand", -1, &drawn_fraction);
   define("uuidv4", -1, &drawn_uuid);
   define("uuidv7", -1, &timed_uuid);
+  static_assert(excluded("shared parsers and functions"));
   // These keep no state, so sharing their code hides no mistake of the replication.
   CHECK(sql::install_library(db) == SQLITE_OK);
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/machine/util/excluded.h"
 #include "sql/vfs/vfs.h"
 #include "storage/log/log_format.h"
 #include "storage/meta/at_rest.h"
@@ -117,7 +118,7 @@ void PowerOracle::judge(Trial& trial) {
   const Status started = twin.start();
   violations_.judged("node cannot start after power loss");
   if (!twin.running()) {
-    if (!trial.may_repair)
+    if (!trial.may_repair || !excluded("repairs after a failed sync"))
       report("node cannot start after power loss",
              started ? twin.why_repairing() : started.error().text);
     return;

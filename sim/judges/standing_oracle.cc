@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <functional>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 
 void StandingOracle::after_step(TimePoint now, const Machine& machine) {
@@ -15,6 +17,7 @@ void StandingOracle::after_step(TimePoint now, const Machine& machine) {
   while (!seen.owed.empty() && seen.owed.front().first <= node.applied()) seen.owed.pop_front();
   if (core.commit() > (seen.owed.empty() ? node.applied() : seen.owed.back().first))
     seen.owed.emplace_back(core.commit(), machine.clock().now());
+  static_assert(excluded("the state of the Raft core"));
   if (const auto heard = core.leader_contact()) seen.heard = heard;
   if (core.role() != raft::Role::leader) return seen.leads_since.reset();
   seen.led = now;

@@ -44,6 +44,8 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "rolled-back row in the log",
     // sim/judges/write_oracle.h
     "entry timestamp decreased",
+    // sim/judges/inputs/leader_clocks.h
+    "write has a wrong time",
     // sim/judges/conduct_oracle.h
     "invalid vote or vote request",
     "invalid append acknowledgement",

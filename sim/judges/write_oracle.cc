@@ -57,6 +57,13 @@ void WriteOracle::proposed_by_stream(raft::Position at, std::vector<StreamStatem
                                            .statements = std::move(statements)});
 }
 
+void WriteOracle::judge_time(std::string_view what, WallTime stamp, TimePoint from,
+                             TimePoint to) const {
+  violations_.judged("write has a wrong time");
+  if (const std::string wrong = clocks_.objection(stamp, from, to); !wrong.empty())
+    violations_.report(to, "write has a wrong time", fmt::format("{:.300} {}", what, wrong));
+}
+
 std::span<const ExecutedWrite> WriteOracle::writes(LogIndex index, Term term) const {
   const auto found = batches_.find({index, term});
   if (found == batches_.end()) return {};

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "raft/messages.h"
+#include "sim/judges/inputs/leader_clocks.h"
 #include "sim/judges/violation.h"
 #include "sql/generated_key.h"
 #include "sql/result.h"
@@ -57,11 +58,15 @@ class WriteOracle {
   [[nodiscard]] std::span<const ExecutedWrite> writes(LogIndex index, Term term) const;
   // The entries that name a table of the Hrana workload, oldest first. writes() leaves them out.
   [[nodiscard]] const std::vector<StreamProposal>& stream_proposals() const { return proposals_; }
+  // See LeaderClocks. `what` names the write in the report.
+  void read_clock(TimePoint now, Term term, WallTime wall) { clocks_.read(now, term, wall); }
+  void judge_time(std::string_view what, WallTime stamp, TimePoint from, TimePoint to) const;
 
  private:
   Violations& violations_;
   std::map<std::pair<LogIndex, Term>, std::vector<ExecutedWrite>> batches_;
   std::vector<StreamProposal> proposals_;
+  LeaderClocks clocks_;
   std::map<Term, WallTime> stamps_;  // The latest in each term.
 };
 

@@ -7,6 +7,7 @@
 
 #include "sim/judges/archive/restore_oracle.h"
 #include "sim/machine/store/memory_store.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/archive.h"
 
 namespace lockstep::sim {
@@ -36,6 +37,7 @@ void ArchiveOracle::deleted(const node::ObjectName& name) {
 }
 
 void ArchiveOracle::after_step(const node::Node& node) {
+  static_assert(excluded("the hashes of replicas"));
   const wire::HashPoint point = node.newest_hash();
   if (point.index == LogIndex{} || !node.core().term_at(point.index)) return;
   hashes_[node.core().membership_at(point.index).cluster].try_emplace(point.index, point.hash);
@@ -44,7 +46,8 @@ void ArchiveOracle::after_step(const node::Node& node) {
 void ArchiveOracle::check(TimePoint now) {
   auto histories = node::read_catalog(list(""));
   std::erase_if(histories, [this](const node::ArchiveHistory& history) {
-    return history.bases.empty() || retired_.contains(history.name) ||
+    return history.bases.empty() ||
+           (retired_.contains(history.name) && excluded("histories that retention deletes")) ||
            (is_damaged_ && history.ranges().empty()) ||
            std::ranges::none_of(hashes_, [&history](const auto& known) {
              return to_string(known.first) == history.cluster();
@@ -52,7 +55,7 @@ void ArchiveOracle::check(TimePoint now) {
   });
   if (histories.empty()) return;
   for (const node::ArchiveHistory& history : histories) {
-    if (is_damaged_) break;
+    if (is_damaged_ && excluded("damaged archives")) break;
     violations_.judged("archive has a gap");
     const LogIndex end = node::state_index(*history.tail());
     if (!history.newest_base_reaches(end))
@@ -102,7 +105,7 @@ bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& his
   const auto restored = node::restore_archive(
       history, point, [this](const std::string& name) { return get(name); }, file);
   if (!restored) {
-    if (!is_damaged_)
+    if (!is_damaged_ || !excluded("damaged archives"))
       violations_.report(now, "archive restores the wrong state", restored.error().text);
     return false;
   }

@@ -2,12 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "api/backup/backup_names.h"
+#include "sim/judges/admin/upload_oracle.h"
+#include "sim/judges/committed_log.h"
 #include "sim/world/archive.h"
 #include "sim/world/backup/choice_drills.h"
 #include "sim/world/backup/key_drill.h"
@@ -42,6 +45,7 @@ class SimBackups::Run {
     for (std::size_t i = 0; i < world.size(); ++i)
       stores_.push_back(
           &bucket_.store().connect(i, 1, [&world, i] { return world.machine(i).gate(); }));
+    bucket_.on_upload = std::bind_front(&Run::note_upload, this);
     if (rng_.chance(1, 2)) bucket_.plant_foreign(rng_.chance(1, 2));
     if (rng_.chance(1, 2))
       world.queue().after(milliseconds(rng_.below(15'000)), [this] { start_staging(); });
@@ -63,34 +67,10 @@ class SimBackups::Run {
   }
 
   void finish() {
-    is_finishing_ = true;
-    if (staging_) staging_->stop();
-    // A request that has failed may still take effect.
-    world_.run_for(seconds(1));
-    // The cluster may have no room left for the mark.
-    if (!ask("/db/execute",
-             fmt::format("CREATE TABLE IF NOT EXISTS drill AS SELECT '{}' AS mark", kLastMark)))
-      return;
-    if (!expect_backup("a write")) return;
-    if (bucket_.store().options().may_read ? !check_mending() : !check_upload_only()) return;
-    if (!check_outage()) return;
-    const auto tables = ask("/db/query?level=linearizable", RecoveryDrill::kTablesQuery);
-    if (!tables || !world_.leader() || !expect_backup("an outage")) return;
-    const auto settings = world_.machine(*world_.leader()).node().status().settings;
-    for (std::size_t i = 0; i < world_.size(); ++i) world_.crash(i, {}, std::nullopt);
-    world_.run_for(seconds(1));
-    // If the staging copy uploaded first, the operator has to say which cluster is production.
-    if (staging_)
-      std::erase_if(bucket_.store().objects(),
-                    [](const auto& each) { return each.first.contains(".noticed-"); });
-    drill_ = std::make_unique<RecoveryDrill>(
-        site_, bucket_,
-        RecoveryDrill::Original{*tables, settings.value_or(node::ClusterSettings{}).foreign_keys},
-        [this](const auto& condition, Duration bound) {
-          return world_.run_until(condition, bound);
-        },
-        rng_.derive("drill"));
-    drill_->run();
+    const std::optional<std::string> tables = catch_up();
+    bucket_.on_upload = nullptr;
+    if (!world_.violations().any()) judge_uploads();
+    if (tables && !world_.violations().any()) lose_cluster(*tables);
   }
 
   void run_side_drills() {
@@ -102,10 +82,48 @@ class SimBackups::Run {
   }
 
  private:
+  // Returns the response to RecoveryDrill::kTablesQuery, once the backup has that state.
+  std::optional<std::string> catch_up() {
+    is_finishing_ = true;
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (world_.machine(i).running() && world_.machine(i).node().applied() > LogIndex{})
+        cluster_ = to_string(world_.machine(i).node().core().membership().cluster);
+    if (staging_) staging_->stop();
+    // A request that has failed may still take effect.
+    world_.run_for(seconds(1));
+    // The cluster may have no room left for the mark.
+    if (!ask("/db/execute",
+             fmt::format("CREATE TABLE IF NOT EXISTS drill AS SELECT '{}' AS mark", kLastMark)))
+      return std::nullopt;
+    if (!expect_backup("a write")) return std::nullopt;
+    if (bucket_.store().options().may_read ? !check_mending() : !check_upload_only())
+      return std::nullopt;
+    if (!check_outage()) return std::nullopt;
+    auto tables = ask("/db/query?level=linearizable", RecoveryDrill::kTablesQuery);
+    if (!tables || !world_.leader() || !expect_backup("an outage")) return std::nullopt;
+    return tables;
+  }
+
+  void lose_cluster(const std::string& tables) {
+    for (std::size_t i = 0; i < world_.size(); ++i) world_.crash(i, {}, std::nullopt);
+    world_.run_for(seconds(1));
+    // If the staging copy uploaded first, the operator has to say which cluster is production.
+    if (staging_)
+      std::erase_if(bucket_.store().objects(),
+                    [](const auto& each) { return each.first.contains(".noticed-"); });
+    drill_ = std::make_unique<RecoveryDrill>(
+        site_, bucket_, RecoveryDrill::Original{tables, world_.swarm().node.database.foreign_keys},
+        [this](const auto& condition, Duration bound) {
+          return world_.run_until(condition, bound);
+        },
+        rng_.derive("drill"));
+    drill_->run();
+  }
+
   void start_staging() {
     if (is_finishing_) return;
     const api::AutoRestoreOptions restore{.key = kBackupKey, .continue_on_failure = true};
-    SideCluster::Shape shape{.flags = {.backup = draw_backup_options(rng_.derive("staging"))}};
+    SideCluster::Shape shape{.flags = {.backup = staging_options_}};
     if (rng_.chance(1, 2)) shape.flags.restore = restore;
     staging_ = std::make_unique<SideCluster>(site_, shape, rng_.derive("staging cluster"));
     staging_->start();
@@ -136,8 +154,28 @@ class SimBackups::Run {
     if (!health.backup_time || health.up_to_date_at != leader.clock().wall() ||
         health.lag > Duration{})
       return;
-    expect("backup status is wrong", bucket_.has_stored(leader.node().newest_hash().hash),
-           leader.name() + " reports a current backup that was never stored");
+    const node::Node& node = leader.node();
+    uploads_.claimed(world_.now(), leader.name(), to_string(node.core().membership().cluster),
+                     fmt::format("{:016x}", node.newest_hash().hash), node.applied());
+  }
+
+  void note_upload(std::size_t machine, const api::BackupLabel& label, const std::string& bytes) {
+    using enum BackupForm::Format;
+    const api::BackupOptions& options = machine < world_.size() ? options_ : staging_options_;
+    uploads_.stored(world_.now(),
+                    {.form = {.format = options.vacuum ? vacuum : binary, .compress = true},
+                     .bytes = bytes,
+                     .cluster = label.cluster,
+                     .id = label.state.id,
+                     .index = label.index},
+                    LogIndex{world_.raft_oracle().committed().size()});
+  }
+
+  void judge_uploads() {
+    sql::DatabaseOptions options = world_.swarm().node.database;
+    options.seed = 1;
+    uploads_.judge(world_.now(), cluster_,
+                   committed_entries(world_.raft_oracle(), world_.wire_oracle()), options);
   }
 
   bool check_mending() {
@@ -159,7 +197,7 @@ class SimBackups::Run {
 
   bool check_upload_only() {
     return expect("good backup lost",
-                  bucket_.has_text_below(api::cluster_backup_name(kBackupKey, ""), kLastMark),
+                  bucket_.has_mark_below(api::cluster_backup_name(kBackupKey, ""), kLastMark),
                   "credentials that may not read left no backup under the cluster's own name");
   }
 
@@ -184,7 +222,7 @@ class SimBackups::Run {
       return !health.is_overdue && health.up_to_date_at && health.lag == Duration{} &&
              bucket_.exists() &&
              api::decode_label(objects.at(kBackupKey).label).time == health.backup_time &&
-             bucket_.has_text(kLastMark);
+             bucket_.has_mark(kLastMark);
     });
     return expect("commit not backed up in time", is_current,
                   fmt::format("the backup lacks the last commit one interval and {} s after {}",
@@ -220,12 +258,15 @@ class SimBackups::Run {
   World& world_;
   Rng rng_;
   const api::BackupOptions options_;
+  const api::BackupOptions staging_options_ = draw_backup_options(rng_.derive("staging"));
+  UploadOracle uploads_{world_.violations()};
   BackupBucket bucket_;
   const BackupSite site_;
   std::vector<env::StoreWorkers*> stores_;
   std::vector<std::unique_ptr<BackupProcess>> processes_;
   std::unique_ptr<SideCluster> staging_;
   std::unique_ptr<RecoveryDrill> drill_;
+  std::string cluster_;  // The ID that the nodes have at the end.
   bool is_faulty_ = true;
   bool is_finishing_ = false;
 };

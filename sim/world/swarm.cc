@@ -236,8 +236,8 @@ void draw_write_timeout(Rng rng, Swarm& swarm) {
 
 // The other workloads with keys count on them for longer.
 void draw_key_expiry(Rng rng, Swarm& swarm) {
-  if (!rng.chance(1, 6) || swarm.loads || swarm.draws(Act::queue) || swarm.draws(Act::order))
-    return;
+  const bool uses_keys = swarm.loads || swarm.draws(Act::queue) || swarm.draws(Act::order);
+  if (!rng.chance(1, 6) || (uses_keys && excluded("short key retention with retries"))) return;
   swarm.expires_keys = true;
   swarm.node.database.keys = {.count_min = pick<std::int64_t>(rng, {2, 10}),
                               .count_max = pick<std::int64_t>(rng, {10, 40}),

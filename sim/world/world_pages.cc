@@ -15,6 +15,7 @@ namespace {
 // Without concurrent mode every rowid must be SQLite's own, so the oracles are told none.
 sql::GeneratedKeys keys_for_oracles(const sql::GeneratedKeys& keys, const Swarm& swarm,
                                     const Machine& leader) {
+  static_assert(excluded("generated keys in concurrent mode"));
   if (keys.empty() || swarm.concurrent_transactions || swarm.switches_transaction_mode) return keys;
   const auto settings = node::settings_of(leader.node().core().membership());
   return settings && settings->concurrent_transactions ? keys : sql::GeneratedKeys{};
@@ -29,6 +30,7 @@ void World::configure_handler(Machine& machine, api::HandlerOptions& options) {
 node::NodeOptions World::observed(std::size_t number, node::NodeOptions options) {
   if (users_) users_->configure(number, options);
   if (!swarm_.keeps_history) return options;
+  static_assert(excluded("the requests of a log entry"));
   options.streams.observer = [this, number](raft::Position at,
                                             const std::vector<sql::ObservedStatement>& observed) {
     const Machine& machine = *machines_[number];
@@ -72,6 +74,8 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
 }
 
 void World::observe_hash(const Machine& machine) {
+  if (const raft::Core& core = machine.node().core(); core.role() == raft::Role::leader)
+    write_oracle_.read_clock(now(), core.term(), machine.clock().wall());
   hash_oracle_->after_step(now(), machine.number(), machine.node());
   archive_.after_step(machine);
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "sim/clients/availability/limits.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/availability.h"
 
 namespace lockstep::sim {
@@ -84,7 +85,8 @@ void ServiceOracle::finish(std::uint64_t id, const Exchange& exchange) {
   const bool may_fail = call.met_long_outage || (call.failover && call.probe.has_large_result) ||
                         (call.probe.locked_keys &&
                          has_lost_keys_for_a_cause(world_, *call.probe.locked_keys, response.body));
-  const bool is_judged = call.probe.is_judged && !may_fail;
+  const bool is_judged =
+      call.probe.is_judged && !(may_fail && excluded("documented failures in a failover"));
   if (call.probe.is_judged) {
     world_.violations().judged(blockers_.has_transaction(call.blockers) ? kBlocked : kDelayed);
     judge_delay(call);

@@ -5,6 +5,7 @@
 
 #include "node/common/settings.h"
 #include "node/stream/streams.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim::hrana {
@@ -28,6 +29,7 @@ void ClusterWatch::after_step(const Machine& machine) {
   const auto settings = node::settings_of(core.membership());
   ++(settings && settings->concurrent_transactions ? counts_.concurrent_steps
                                                    : counts_.locking_steps);
+  static_assert(excluded("the leader's list of transactions"));
   // Node::streams() is not const, but status() changes nothing.
   const node::StreamsStatus status = const_cast<node::Node&>(machine.node()).streams().status();
   if (status.suspended > 0) ++counts_.suspended_steps;

@@ -37,6 +37,7 @@ class HranaClients::Run {
                                            has_stream_foreign_keys(world_.swarm())},
                           world_.violations(), world_.now());
     hrana::judge_time_order(shared_.streams, world_.violations(), world_.now());
+    hrana::judge_write_times(shared_.streams, world_.raft_oracle(), world_.write_oracle());
   }
 
  private:

@@ -18,6 +18,7 @@
 #include "node/recovery/verify.h"
 #include "sim/judges/admin/sqlite_file.h"
 #include "sim/machine/store/memory_store.h"
+#include "sim/machine/util/excluded.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sim {
@@ -73,7 +74,8 @@ class Inspection {
     const LogIndex last = std::min(range.last, LogIndex{first.value + kInspectedIndexes});
     for (LogIndex index = first; index <= last; index = index.next()) {
       if (const Status read = read_state(index); !read) return read.error().text;
-      if (scratch_.bytes.size() > kInspectedBytesMax) return "";
+      if (scratch_.bytes.size() > kInspectedBytesMax && excluded("inspection of large archives"))
+        return "";
     }
     for (LogIndex index = first.next(); index <= last; index = index.next()) {
       const auto event = std::ranges::find(events, index, &node::ArchiveEvent::index);
@@ -228,9 +230,9 @@ void check_inspection(Violations& violations, TimePoint now,
   const auto is_intact = [](const auto& object) {
     return node::decode_object(object.first, object.second).has_value();
   };
-  if (!std::ranges::all_of(objects, is_intact)) return;
+  if (!std::ranges::all_of(objects, is_intact) && excluded("damaged archives")) return;
   Inspection inspection(objects, rng);
-  if (!inspection.is_whole()) return;
+  if (!inspection.is_whole() && excluded("damaged archives")) return;
   violations.judged(kWrongInspection);
   std::string wrong = inspection.check_events();
   if (wrong.empty()) wrong = inspection.check_verification();

@@ -12,6 +12,7 @@
 #include "sim/judges/archive/inspection_oracle.h"
 #include "sim/machine/machine.h"
 #include "sim/machine/store/memory_store.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -194,6 +195,7 @@ const RestoreOracle::Commit* RestoreOracle::find_commit(const Content& content,
 
 std::string RestoreOracle::check_time(const Content& content, WallTime time,
                                       const node::RestoredDatabase& restored) const {
+  static_assert(excluded("doubtful restore times"));
   const node::TimeDoubt range =
       restored.doubt.value_or(node::TimeDoubt{restored.index, restored.index});
   const std::string result =

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/archive/catalog.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -60,8 +61,9 @@ void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
     check_new_history(now, cluster, machine);
     cluster.begun = std::max(cluster.begun, status.archived);
   }
-  if (std::exchange(writer.first_index, first) == first || !writer.has_had_room ||
-      !cluster.first_upload || now < *cluster.first_upload + kListedWithin)
+  if (std::exchange(writer.first_index, first) == first || !cluster.first_upload) return;
+  if (!writer.has_had_room && excluded("archive gaps on a full disk")) return;
+  if (now < *cluster.first_upload + kListedWithin && excluded("objects that a listing may lack"))
     return;
   violations_.judged("archive loses part of its window");
   if (first.prev() > std::max(cluster.stored, cluster.begun))
@@ -91,11 +93,11 @@ void ArchiveWriterOracle::note_commits(Cluster& cluster, const Machine& machine,
 
 void ArchiveWriterOracle::check_new_history(TimePoint now, const Cluster& cluster,
                                             const Machine& machine) {
-  if (is_damaged_ || cluster.ends.empty()) return;
+  if (cluster.ends.empty() || (is_damaged_ && excluded("damaged archives"))) return;
   const End& end = std::ranges::max_element(cluster.ends, {}, [](const auto& each) {
                      return each.second.index;
                    })->second;
-  if (now < end.uploaded_at + kListedWithin ||
+  if ((now < end.uploaded_at + kListedWithin && excluded("objects that a listing may lack")) ||
       end.index.next() < writers_[machine.number()].first_index ||
       end.index > machine.node().applied())
     return;
@@ -127,7 +129,7 @@ void ArchiveWriterOracle::uploaded(TimePoint now, const Machine& machine,
 
 void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, const Machine& machine,
                                       const node::ObjectName& name, const std::string& bytes) {
-  if (watch_clock(machine).has_wall_jumped) return;
+  if (watch_clock(machine).has_wall_jumped && excluded("archive times after a clock jump")) return;
   const node::ArchivedLog log =
       decode_archived_log(name, node::decode_object(to_string(name), bytes).value()).value();
   for (LogIndex index = name.first; index <= name.last; index = index.next()) {
@@ -153,7 +155,9 @@ void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, con
 void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluster,
                                             const Machine& machine, const node::ObjectName& start) {
   Writer& writer = watch_clock(machine);
-  if (is_damaged_ || writer.has_wall_jumped || cluster.bases.empty()) return;
+  if (is_damaged_ && excluded("damaged archives")) return;
+  if (writer.has_wall_jumped && excluded("archive times after a clock jump")) return;
+  if (cluster.bases.empty()) return;
   const Base& last = cluster.bases.back();
   if (last.name.history != start.history || last.name.writer == start.writer ||
       last.machine != machine.number() || last.process != machine.starts() ||
@@ -162,7 +166,7 @@ void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluste
   violations_.judged("archive uploads in a loop");
   const Duration age = milliseconds(start.time.unix_ms - last.name.time.unix_ms);
   if (age < Duration::zero() || age + milliseconds(1) >= policy_.base_interval) return;
-  if (++writer.early_bases > early_bases_max_)
+  if (++writer.early_bases > early_bases_max_ || !excluded("one early base"))
     violations_.report(now, "archive uploads in a loop",
                        fmt::format("{} began another base {} ms after {}", machine.name(),
                                    age / milliseconds(1), to_string(last.name)));

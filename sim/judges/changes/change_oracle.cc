@@ -11,6 +11,7 @@
 
 #include "sim/judges/changes/change_copy.h"
 #include "sim/judges/changes/event_members.h"
+#include "sim/machine/util/excluded.h"
 #include "wire/page_entry.h"
 
 namespace lockstep::sim {
@@ -77,7 +78,7 @@ ChangeOracle::ChangeOracle(Violations& violations, bool may_lose, const WebhookS
 ChangeOracle::~ChangeOracle() = default;
 
 void ChangeOracle::note_gap(TimePoint now, std::string_view text) {
-  if (!may_lose_)
+  if (!may_lose_ || !excluded("gaps in the change feed"))
     violations_.report(now, kFeedBroken,
                        fmt::format("changes were lost although there was room: {}", text));
 }

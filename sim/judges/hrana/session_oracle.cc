@@ -368,7 +368,8 @@ class SessionOracle {
     if (!matching) return;
     const Conflict conflict =
         find_conflict(states_, replay_of(stream).session(), transaction, *matching, newest);
-    if (conflict != Conflict::unknown) violations_.judged(kConflictRule);
+    if (conflict == Conflict::unknown && excluded("conflicts with hidden causes")) return;
+    violations_.judged(kConflictRule);
     if (conflict != Conflict::needless) return;
     report(kConflictRule, stream,
            fmt::format("a transaction failed at {} s with {}, but its "

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "sim/judges/differential.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::hrana {
 namespace {
@@ -53,7 +54,9 @@ std::string StreamReplay::compare(const Event& event, Outcome expected) const {
     const bool is_unpredictable =
         statement.role == Role::read &&
         (statement.uses_clock_or_random() || (statement.reads_counters() && !knows_counters_));
-    if (is_unpredictable && seen.rows.size() == expected.rows.size()) seen.rows = expected.rows;
+    if (is_unpredictable && seen.rows.size() == expected.rows.size() &&
+        excluded("unseen values in transactions"))
+      seen.rows = expected.rows;
     if (expected.rowid == std::to_string(kUnknownRowid)) expected.rowid = seen.rowid;
   }
   const std::string got = seen.text();
@@ -93,7 +96,8 @@ Outcome StreamReplay::run_write(const Transaction& transaction, const Event& eve
   } else {
     outcome = session_.run(statement);
   }
-  if (statement.uses_clock_or_random() && outcome.is_ok()) {
+  if (statement.uses_clock_or_random() && outcome.is_ok() &&
+      excluded("unseen values in transactions")) {
     seen.forget_events();
     if (outcome.rows.size() == event.outcome.rows.size()) outcome.rows = event.outcome.rows;
   }
@@ -117,7 +121,7 @@ std::string StreamReplay::run_events(const Transaction& transaction, std::size_t
       return fmt::format("{} returned {} in a read-only transaction; expected SQLITE_READONLY",
                          statement.text(), event.outcome.text());
     }
-    if (!seen.can_replay(statement)) return "";
+    if (!seen.can_replay(statement) && excluded("unseen values in transactions")) return "";
     std::string differs =
         compare(event, event.shown == Event::Shown::description ? session_.describe(statement.sql)
                        : is_write_event(event) ? run_write(transaction, event, entry, seen)

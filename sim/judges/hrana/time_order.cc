@@ -6,6 +6,9 @@
 #include <map>
 #include <string>
 
+#include "sim/judges/hrana/workload_log.h"
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim::hrana {
 namespace {
 
@@ -17,7 +20,8 @@ std::map<std::string, Term> terms_of_writes(const std::deque<Transcript>& stream
   for (const Transcript& stream : streams) {
     for (const Transaction& transaction : stream.transactions()) {
       if (transaction.end != Transaction::End::committed ||
-          may_change_leader(transaction.began, transaction.ended))
+          (may_change_leader(transaction.began, transaction.ended) &&
+           excluded("times across a change of leader")))
         continue;
       for (const Event& event : transaction.events)
         terms.emplace(std::to_string(event.statement.tag()), transaction.ended.newest_term);
@@ -54,6 +58,25 @@ void judge_time_order(const std::deque<Transcript>& streams, Violations& violati
       for (const Event& event : transaction.events)
         if (event.statement.sql == kHistoryTimes)
           judge_history_rows(event.outcome, terms, violations, now);
+}
+
+void judge_write_times(const std::deque<Transcript>& streams, const RaftOracle& raft,
+                       const WriteOracle& writes) {
+  std::map<std::int64_t, const Transaction*> by_tag;
+  for (const Transcript& stream : streams)
+    for (const Transaction& transaction : stream.transactions())
+      for (const Event& event : transaction.events)
+        if (transaction.end == Transaction::End::committed && event.statement.role == Role::write)
+          by_tag.emplace(event.statement.tag(), &transaction);
+  const WorkloadLog log(raft, writes);
+  for (const Entry& entry : log.entries()) {
+    for (const Stamped& each : entry.statements) {
+      const auto found = by_tag.find(each.statement.tag());
+      if (found == by_tag.end() || found->first == 0) continue;
+      writes.judge_time(fmt::format("index {}: {}", entry.index.value, each.statement.sql),
+                        each.time, found->second->began.time, found->second->ended.time);
+    }
+  }
 }
 
 }  // namespace lockstep::sim::hrana

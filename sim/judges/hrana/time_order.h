@@ -7,11 +7,17 @@
 
 #include "base/time.h"
 #include "sim/judges/hrana/transcript.h"
+#include "sim/judges/raft_oracle.h"
 #include "sim/judges/violation.h"
+#include "sim/judges/write_oracle.h"
 
 namespace lockstep::sim::hrana {
 
 // Judges each result of kHistoryTimes, and reports the first time that goes back as found at `now`.
 void judge_time_order(const std::deque<Transcript>& streams, Violations& violations, TimePoint now);
+
+// Checks the time of each committed write against the leaders' clocks while its transaction ran.
+void judge_write_times(const std::deque<Transcript>& streams, const RaftOracle& raft,
+                       const WriteOracle& writes);
 
 }  // namespace lockstep::sim::hrana

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim::hrana {
 namespace {
 
@@ -141,7 +143,8 @@ void Transcript::receive(const Reply& reply, Moment now) {
   // Outside a transaction, each attempt can have its own stream. An earlier one may still do
   // better, or take another branch of a batch because one of its statements has failed.
   if (!is_open() && is_call_undecided_ &&
-      (reply.first_error() != nullptr || skips_all_its_writes(call_, reply))) {
+      (reply.first_error() != nullptr || skips_all_its_writes(call_, reply)) &&
+      excluded("retries that differ from their first attempt")) {
     is_usable_ = false;
     return;
   }
@@ -240,7 +243,9 @@ void Transcript::track_stored_sql(const Operation& operation) {
 
 // The response does not say which statement has failed, unless the message names its table.
 bool Transcript::on_sequence(const Operation& operation, const Outcome& outcome) {
-  if (outcome.has_failed() && !outcome.message.contains(kMissingTable)) return false;
+  if (outcome.has_failed() && !outcome.message.contains(kMissingTable) &&
+      excluded("failed sequences"))
+    return false;
   for (std::size_t i = 0; i < operation.steps.size(); ++i) {
     const Statement& statement = operation.steps[i].statement;
     const bool fails = outcome.has_failed() && statement.sql.contains(kMissingTable);

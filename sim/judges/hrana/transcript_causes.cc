@@ -31,7 +31,7 @@ std::size_t record_bytes_max(const Statement& statement) {
 
 bool Transcript::is_expected_request_error(const std::string& code) const {
   const bool has_key = !call_.key.empty();
-  if (code == "UNAVAILABLE" || code == "OUTCOME_UNKNOWN") return true;
+  if (code == "UNAVAILABLE" || code == "OUTCOME_UNKNOWN") return excluded("retryable Hrana errors");
   if (code == "INVALID_REQUEST" || code == "REQUEST_TOO_LARGE")
     return call_.flaw == Flaw::invalid_body;
   if (code == "WRONG_CLUSTER") return call_.flaw == Flaw::other_cluster;
@@ -46,7 +46,7 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
   if (code == "SQLITE_FULL") return has_key && options_.disks_fill;
   // The other errors replace the results of a request with a key. SQLITE_ERROR means that it has
   // committed and then left another transaction open.
-  return has_key;
+  return has_key && excluded("retryable Hrana errors");
 }
 
 // Precondition of these two: is_open().
@@ -136,7 +136,7 @@ void Transcript::check_timeout(const Statement& statement, const Outcome& error)
 void Transcript::check_resource_error(const Statement& statement, const Outcome& error) {
   violations_.judged(kErrorCauseRule);
   const std::string& code = error.code;
-  if (code == "SQLITE_BUSY") return;
+  if (code == "SQLITE_BUSY" && excluded("retryable Hrana errors")) return;
   const bool has_cause =
       code == "SQLITE_FULL" ? options_.disks_fill
       : code == "SQLITE_INTERRUPT"

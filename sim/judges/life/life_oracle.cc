@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <charconv>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -63,10 +65,13 @@ void LifeOracle::logged(Machine& machine, std::string_view module, std::string_v
   Stop& stop = processes_[machine.number()].stop.value();
   if (module == "queue")
     std::from_chars(line.data(), line.data() + line.size(), stop.losses_logged);
-  if (line.contains("a snapshot from another node is being installed"))
+  if (line.contains("a snapshot from another node is being installed") &&
+      excluded("the log of a stopping node"))
     stop.installs_snapshot = true;
   // No voter can take over, for example because all of them need a snapshot.
-  if (line == "leadership transfer failed: cannot find peer") stop.led.reset();
+  if (line == "leadership transfer failed: cannot find peer" &&
+      excluded("the log of a stopping node"))
+    stop.led.reset();
 }
 
 void LifeOracle::reopening(const Machine& machine, const node::End& reason) {
@@ -219,6 +224,7 @@ void LifeOracle::check_requests(const Machine& machine, const Stop& stop) {
 // An empty queue claims to have written everything that the process has ever accepted.
 LifeOracle::Written::Written(const api::WriteQueue& queue)
     : last(queue.status().requests == 0 ? UINT64_MAX : queue.status().last_sequence) {
+  static_assert(excluded("the failures of a write queue"));
   for (const auto& failure : queue.failures()) failed.insert(failure.sequence);
   // The queue has forgotten its older failures.
   if (queue.status().failed > failed.size()) first = *failed.begin();

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -56,6 +58,7 @@ void LogOracle::after_step(TimePoint now, const Machine& machine) {
   if (seen.retained) seen.retained = std::min(*seen.retained, status.durable);
   // An operator's snapshot may ask for more trailing entries. So may the automatic one that is
   // under way at that moment, so one long log is no violation.
+  static_assert(excluded("one long Raft log"));
   if (is_same_process && status.durable > seen.durable &&
       status.snapshots == seen.requested_snapshots) {
     violations_.judged(kLogTooLong);

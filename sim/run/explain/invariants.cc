@@ -62,6 +62,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"entry timestamp decreased", Topic::database,
      "Within a term, the timestamps of requests and the times in locking transactions never "
      "decrease, even if the wall clock does."},
+    {"write has a wrong time", Topic::database,
+     "A write gets the time of a leader's clock between its request and its response."},
     {"invalid vote or vote request", Topic::election,
      "A node grants a vote only on request, to a candidate whose log is at least as up to date as "
      "its own."},

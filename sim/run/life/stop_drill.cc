@@ -16,6 +16,7 @@
 #include "sim/clients/audit.h"
 #include "sim/clients/workload.h"
 #include "sim/judges/life/life_oracle.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -73,7 +74,8 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
   }
 
   [[nodiscard]] bool is_disturbed() const {
-    return world_.repairs() != repairs_ || has_exited_by_itself_;
+    return (world_.repairs() != repairs_ || has_exited_by_itself_) &&
+           excluded("stop drills that meet old damage");
   }
 
   bool converge() {
@@ -221,7 +223,8 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     for (const std::size_t each : all) {
       // The others wait only until writes pause, and not for a node that installs a snapshot. The
       // life oracle still requires that node to wait for its queue, and to log what remains.
-      const bool has_reopened = world_.machine(each).starts() != starts[each];
+      const bool has_reopened = world_.machine(each).starts() != starts[each] &&
+                                excluded("a node that reopens while all nodes stop");
       if (!has_reopened && !check_stop(each, settled_index_)) return false;
     }
     for (const std::size_t each : all) world_.start_machine(each);

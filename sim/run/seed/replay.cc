@@ -28,6 +28,9 @@ bool has_statements_of(const wire::Command& command, const AnyRequest& asked) {
 void judge_answer(World& world, const GivenAnswer& given, LogIndex index,
                   std::span<const ExecutedWrite> writes) {
   const AnyRequest asked = any_request(given.act, given.request, seconds(1));
+  // Another client may have sent a request with the same key at any earlier time.
+  const bool has_key = std::ranges::count(asked.request.headers, "idempotency-key",
+                                          &api::Headers::value_type::first) > 0;
   std::string right = "no response, because the entry does not hold this request";
   for (const ExecutedWrite& write : writes) {
     const wire::Command command = wire::decode_command(write.command).value();
@@ -37,7 +40,11 @@ void judge_answer(World& world, const GivenAnswer& given, LogIndex index,
     right = api::render({.result = &write.result, .error = {}, .time = {}, .raft_index = index},
                         asked.render)
                 .value_or("a value that JSON cannot represent");
-    if (right == given.body) break;
+    if (right != given.body) continue;
+    world.write_oracle().judge_time(fmt::format("index {}: {}", index.value, asked.request.body),
+                                    command.stamp, has_key ? TimePoint() : given.sent,
+                                    given.received);
+    break;
   }
   world.violations().judged("response differs from log replay");
   if (right == given.body) return;
@@ -45,6 +52,20 @@ void judge_answer(World& world, const GivenAnswer& given, LogIndex index,
       world.now(), "response differs from log replay",
       fmt::format("index {}: {}: {}", index.value, asked.request.body.substr(0, 1'000),
                   difference(given.body, right)));
+}
+
+// Plain SQLite runs a request with the setting that the leader has given it.
+void judge_foreign_keys(World& world, LogIndex index, std::span<const ExecutedWrite> writes) {
+  const bool expected = world.swarm().node.database.foreign_keys;
+  for (const ExecutedWrite& write : writes) {
+    if (write.is_of_stream) continue;
+    if (wire::decode_command(write.command).value().foreign_keys.value_or(false) != expected)
+      world.violations().report(
+          world.now(), "write result differs from plain SQLite",
+          fmt::format("index {}: a request ran with foreign_keys = {}, but the cluster was created "
+                      "with {}",
+                      index.value, !expected, expected));
+  }
 }
 
 }  // namespace
@@ -67,6 +88,7 @@ void judge_replay(World& world, const Record& record) {
     if (entry == nullptr)
       return fails({Errc::not_found, "no node wrote or sent entry " + std::to_string(i + 1)});
     const auto writes = world.write_oracle().writes(entry->index, entry->term);
+    judge_foreign_keys(world, entry->index, writes);
     if (const Status applied = database.apply(*entry, writes); !applied)
       return fails(applied.error());
     reads.judge_after(entry->index, writes, database.plain());

@@ -6,7 +6,8 @@
 #include <utility>
 
 #include "api/backup/backup_names.h"
-#include "api/text/gzip.h"
+#include "sim/judges/admin/backup_oracle.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -22,16 +23,22 @@ SimStore::Options draw_bucket_options(Rng rng) {
   return options;
 }
 
-bool object_has_text(const SimStore::Object& object, std::string_view text) {
-  if (object.bytes.starts_with("SQLite")) return object.bytes.contains(text);
-  api::GzipReader gzip;
-  std::string plain;
-  for (std::string_view rest = object.bytes;;) {
-    const auto piece = gzip.read(rest, std::size_t{1} << 20U);
-    if (!piece) return false;
-    if (piece->empty()) return gzip.finish() && plain.contains(text);
-    plain += *piece;
-  }
+bool object_has_mark(const SimStore::Object& object, std::string_view mark) {
+  const std::string file =
+      object.bytes.starts_with("SQLite") ? object.bytes : gunzip_of(object.bytes).value_or("");
+  return !SqliteFile(file).rows(fmt::format("SELECT 1 FROM drill WHERE mark = '{}'", mark)).empty();
+}
+
+// This byte is in gzip's checksum. A change in the middle may leave the content as it was.
+std::size_t corrupted_offset(const std::string& bytes) {
+  return bytes.size() - 6;
+}
+
+// corrupt() changes an object under one name only.
+bool is_copy_of(std::string copy, const std::string& original) {
+  if (copy.size() != original.size()) return false;
+  copy[corrupted_offset(copy)] = original[corrupted_offset(original)];
+  return copy == original;
 }
 
 }  // namespace
@@ -41,7 +48,8 @@ BackupBucket::BackupBucket(EventQueue& queue, Trace& trace, Violations& violatio
       violations_(violations),
       rng_(rng.derive("meddling")),
       store_(queue, trace, rng.derive("requests"), draw_bucket_options(rng.derive("options"))) {
-  store_.observe([this](std::size_t, const std::string& key, const SimStore::Object* next) {
+  store_.observe([this](std::size_t machine, const std::string& key, const SimStore::Object* next) {
+    if (next != nullptr && on_upload) note_upload(machine, *next);
     judge(key, next);
   });
 }
@@ -57,27 +65,29 @@ void BackupBucket::plant_foreign(bool labelled) {
 void BackupBucket::corrupt() {
   if (!exists()) return;
   std::string& bytes = store_.objects()[kBackupKey].bytes;
-  // This byte is in gzip's checksum. A change in the middle may leave the content as it was.
-  char& byte = bytes[bytes.size() - 6];
+  char& byte = bytes[corrupted_offset(bytes)];
   byte = static_cast<char>(byte + 1);
 }
 
-bool BackupBucket::has_text_below(std::string_view prefix, std::string_view text) const {
+bool BackupBucket::has_mark_below(std::string_view prefix, std::string_view mark) const {
   return std::ranges::any_of(store_.objects(), [&](const auto& each) {
-    return each.first.starts_with(prefix) && object_has_text(each.second, text);
+    return each.first.starts_with(prefix) && object_has_mark(each.second, mark);
   });
 }
 
-bool BackupBucket::has_text(std::string_view text) const {
-  return exists() && object_has_text(store_.objects().at(kBackupKey), text);
+bool BackupBucket::has_mark(std::string_view mark) const {
+  return exists() && object_has_mark(store_.objects().at(kBackupKey), mark);
 }
 
-bool BackupBucket::has_stored(std::uint64_t hash) const {
-  return stored_ids_.contains(fmt::format("{:016x}", hash));
+// A copy under another name has the label of its original. A planted backup has no writer.
+void BackupBucket::note_upload(std::size_t machine, const SimStore::Object& object) {
+  const api::BackupLabel label = api::decode_label(object.label);
+  if (label.writer == 0 || std::ranges::count(labels_, label) > 0) return;
+  labels_.push_back(label);
+  on_upload(machine, label, object.bytes);
 }
 
 void BackupBucket::judge(const std::string& key, const SimStore::Object* next) {
-  if (next != nullptr) stored_ids_.insert(next->label.id);
   const auto found = store_.objects().find(key);
   if (found == store_.objects().end()) return;
   const SimStore::Object& old = found->second;
@@ -86,14 +96,18 @@ void BackupBucket::judge(const std::string& key, const SimStore::Object* next) {
         queue_.now(), "backup replaced after a failed restore",
         fmt::format("{} was replaced by a cluster that could not restore it", key));
   const std::string owner = api::decode_label(old.label).cluster;
-  if (next != nullptr && api::decode_label(next->label).cluster == owner) return;
+  if (next != nullptr && api::decode_label(next->label).cluster == owner &&
+      excluded("the owner of a backup"))
+    return;
   // Credentials that may not read cannot copy. Nor can a cluster keep a backup that arrived between
   // its last look and its upload.
   const SimStore::Options& options = store_.options();
   const std::size_t bytes = std::max(old.bytes.size(), next != nullptr ? next->bytes.size() : 0);
   const Duration upload_time = kLatenciesInUpload * options.latency_max +
                                microseconds(4 * bytes * 1'000'000 / options.bytes_per_second);
-  if (!options.may_read || queue_.now() - old.created <= upload_time) return;
+  if ((!options.may_read || queue_.now() - old.created <= upload_time) &&
+      excluded("foreign backups that cannot be kept"))
+    return;
   violations_.judged("good backup lost");
   if (is_kept(key, old)) return;
   violations_.report(
@@ -107,8 +121,7 @@ bool BackupBucket::is_kept(const std::string& key, const SimStore::Object& old) 
     const api::BackupLabel other = api::decode_label(each.second.label);
     const bool is_newer =
         !lost.cluster.empty() && other.cluster == lost.cluster && other.index > lost.index;
-    // corrupt() changes the bytes under one name only.
-    const bool is_copy = other == lost && each.second.bytes.size() == old.bytes.size();
+    const bool is_copy = other == lost && is_copy_of(each.second.bytes, old.bytes);
     return each.first != key && (is_copy || is_newer);
   });
 }

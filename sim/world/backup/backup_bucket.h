@@ -3,11 +3,12 @@
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
-#include <set>
+#include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "api/backup/backup_names.h"
 #include "sim/judges/violation.h"
 #include "sim/machine/store/object_store.h"
 
@@ -29,13 +30,17 @@ class BackupBucket {
   void protect(bool is_protected) { is_protected_ = is_protected; }
 
   [[nodiscard]] bool exists() const { return store_.objects().contains(kBackupKey); }
-  // Whether an object whose name begins with `prefix` has this text in its decompressed content.
-  [[nodiscard]] bool has_text_below(std::string_view prefix, std::string_view text) const;
-  [[nodiscard]] bool has_text(std::string_view text) const;
-  // Whether a backup of the database with this hash was ever stored.
-  [[nodiscard]] bool has_stored(std::uint64_t hash) const;
+  // Whether plain SQLite finds this mark in the table `drill` of an object whose name begins with
+  // `prefix`, or of the present backup.
+  [[nodiscard]] bool has_mark_below(std::string_view prefix, std::string_view mark) const;
+  [[nodiscard]] bool has_mark(std::string_view mark) const;
+
+  // Is called once for each new backup that a machine stores, but not for copies of it.
+  std::function<void(std::size_t machine, const api::BackupLabel&, const std::string& bytes)>
+      on_upload;
 
  private:
+  void note_upload(std::size_t machine, const SimStore::Object& object);
   void judge(const std::string& key, const SimStore::Object* next);
   [[nodiscard]] bool is_kept(const std::string& key, const SimStore::Object& old) const;
 
@@ -43,7 +48,7 @@ class BackupBucket {
   Violations& violations_;
   Rng rng_;
   SimStore store_;
-  std::set<std::string> stored_ids_;
+  std::vector<api::BackupLabel> labels_;
   bool is_protected_ = false;
 };
 

@@ -118,7 +118,7 @@ void RecoveryDrill::check_restarts() {
     const std::string mark = fmt::format("mark {} of the new cluster", round);
     if (!write_mark(mark) || !restart_all()) return;
     pass(kDrillUptime);
-    expect("commit not backed up in time", bucket_.has_text(mark),
+    expect("commit not backed up in time", bucket_.has_mark(mark),
            fmt::format("'{}' is in no backup 2 s after the cluster restarted", mark));
   }
   expect("maintenance did not run", cluster_->vacuums() > vacuums,
@@ -131,7 +131,7 @@ void RecoveryDrill::check_failed_restore() {
   pass(kDrillUptime);
   site_.violations.judged("backup replaced after a failed restore");
   expect("commit not backed up in time",
-         bucket_.has_text_below(api::cluster_backup_name(kBackupKey, ""), mark),
+         bucket_.has_mark_below(api::cluster_backup_name(kBackupKey, ""), mark),
          "a cluster whose restore failed has no backup under a name of its own");
   const auto leader = cluster_->leader();
   expect("backup status is wrong",
@@ -140,7 +140,7 @@ void RecoveryDrill::check_failed_restore() {
   bucket_.protect(false);
   bucket_.erase();
   pass(kDrillInterval + kDrillUptime);
-  expect("commit not backed up in time", bucket_.has_text(mark),
+  expect("commit not backed up in time", bucket_.has_mark(mark),
          "the backups did not return to their name after the old one was moved away");
 }
 
