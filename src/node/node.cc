@@ -254,6 +254,10 @@ ClusterId Node::cluster_id() const {
   return identity.is_recovering() ? ClusterId{} : identity.cluster();
 }
 
+bool Node::was_recovered() const {
+  return !state_->consensus.identity().recovered_from().is_nil();
+}
+
 std::optional<Duration> Node::leaderless_for() const {
   return state_->forwarder.leaderless_for();
 }

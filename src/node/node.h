@@ -92,6 +92,8 @@ class Node {
   [[nodiscard]] wire::ClusterVersion cluster_version() const;
   // The ID of this node's cluster. It is nil before the node has one, and during a forced recovery.
   [[nodiscard]] ClusterId cluster_id() const;
+  // Whether a forced recovery gave the cluster that ID.
+  [[nodiscard]] bool was_recovered() const;
   // For how long no leader has been known: nullopt if one is, Duration::max() if none ever was.
   [[nodiscard]] std::optional<Duration> leaderless_for() const;
   // Leader only: adds, changes or (member empty) removes a member, whatever becomes of the

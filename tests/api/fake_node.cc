@@ -226,6 +226,10 @@ ClusterId Node::cluster_id() const {
   return status().cluster;
 }
 
+bool Node::was_recovered() const {
+  return false;
+}
+
 std::optional<Duration> Node::leaderless_for() const {
   return core().leader() ? std::nullopt : std::optional(Duration::max());
 }

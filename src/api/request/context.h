@@ -39,6 +39,7 @@ struct Context {
   // A cache of request/identity.cc.
   struct Identity {
     ClusterId cluster = {};
+    bool has_one_member = false;
     std::string text = {};
     std::shared_ptr<const Headers> headers = {};
   } identity = {};

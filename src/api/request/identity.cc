@@ -24,12 +24,19 @@ std::string token_of(const NodeId& node) {
 const Context::Identity& identity_of(Context& context) {
   const ClusterId cluster = context.node.cluster_id();
   Context::Identity& identity = context.identity;
-  if (identity.headers != nullptr && identity.cluster == cluster) return identity;
+  const bool has_one_member = context.node.core().membership().members.size() == 1;
+  if (identity.headers != nullptr && identity.cluster == cluster &&
+      identity.has_one_member == has_one_member)
+    return identity;
   std::string text = cluster.is_nil() ? "" : to_string(cluster);
   Headers headers = *context.common_headers;
   if (!text.empty()) headers.emplace_back("X-Lockstep-Cluster-Id", text);
+  // A node that has lost its disk and bootstrapped by mistake looks like this.
+  if (has_one_member && !context.node.was_recovered())
+    headers.emplace_back("X-Lockstep-Alone", "true");
   headers.emplace_back(kNodeHeader, token_of(context.self));
   identity = {.cluster = cluster,
+              .has_one_member = has_one_member,
               .text = std::move(text),
               .headers = std::make_shared<const Headers>(std::move(headers))};
   return identity;
