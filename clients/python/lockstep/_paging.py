@@ -11,12 +11,16 @@ from typing import Any
 from ._errors import Error, server_error
 from ._hrana import Result
 from ._spool import Cells, Spool, SpoolError
-from ._sql import Sql, pageable_text, parse
+from ._sql import Kind, Sql, pageable_text, parse
 from ._stream import Stream
 from ._values import bind, decode_row
 
-_FIRST_ROWS = 20_000
-_GROWING_PART_BYTES_MAX = 8 << 20
+_FIRST_ROWS = 256
+# The time in which the client decodes and stores a part counts towards the transaction's idle
+# limit. Smaller parts would run the query more often.
+_PART_BYTES = 8 << 20
+_GROWTH_MAX = 4
+_SHRINKAGE = 8  # A part that was too large is asked for again with this many times fewer rows.
 _OVERLAP_ROWS_MAX = 16
 _SPOOLED_ROWS = 1000  # The application's fetches decode this many rows at a time.
 _DETERMINISTIC = parse("SELECT name FROM pragma_function_list GROUP BY name "
@@ -24,6 +28,8 @@ _DETERMINISTIC = parse("SELECT name FROM pragma_function_list GROUP BY name "
 # These functions of full-text search only read, but lack the flag.
 _SEARCH_FUNCTIONS = ("bm25", "highlight", "match", "matchinfo", "offsets", "snippet")
 _TIME_FUNCTIONS = ("date", "datetime", "julianday", "strftime", "time", "timediff", "unixepoch")
+_ADVICE = ("Run the query before the transaction's first write or lock, or on another connection, "
+           "or select fewer rows")
 
 
 class _NotPageable(Exception):
@@ -37,10 +43,12 @@ def is_too_large(error: Error) -> bool:
 
 
 def fetch_in_parts(stream: Stream, sql: Sql, parameters: Any, error: Error) -> Result:
-    """Follows `error`, for which is_too_large() holds. Raises it if the query cannot be split."""
+    """Follows `error`, for which is_too_large() holds. A refusal to split has the same code."""
+    if sql.kind is not Kind.READ or sql.word not in ("select", "with"):
+        raise _refusal(error, "the statement is not a SELECT", "Make it return fewer rows")
     text = pageable_text(sql)
     if text is None:
-        raise error
+        raise _refusal(error, "the query has its own LIMIT")
     has_own_transaction = not stream.in_transaction
     if has_own_transaction:
         stream.begin_with_next(parse("BEGIN"))
@@ -48,13 +56,19 @@ def fetch_in_parts(stream: Stream, sql: Sql, parameters: Any, error: Error) -> R
         _check_functions(stream, text, parameters)
         return _join_parts(stream, text, parameters)
     except _NotPageable as reason:
-        raise server_error(error.code or "", f"{error}. The client cannot fetch it in parts, "
-                                             f"because {reason}") from None
+        raise _refusal(error, str(reason)) from None
     except SpoolError as failure:
         raise server_error("SQLITE_FULL", str(failure)) from None
     finally:
         if has_own_transaction:
             stream.rollback()
+
+
+def _refusal(error: Error, reason: str, advice: str = _ADVICE) -> Error:
+    return server_error(
+        error.code or "", f"{error}. The server does not stream a result in a write transaction, "
+        "and a result that is not streamed is limited to 64 MiB. The client cannot fetch it in "
+        f"parts, because {reason}. {advice}")
 
 
 def _run(stream: Stream, sql: Sql, parameters: Any = ()) -> Result:
@@ -86,7 +100,7 @@ def _join_parts(stream: Stream, text: str, parameters: Any) -> Result:
     """Each part begins with the last rows of the one before it, which shows rows that moved."""
     spool, count = Spool(), 0
     last: list[Cells] = []
-    limit, may_grow = _FIRST_ROWS, True
+    limit = _FIRST_ROWS
     while True:
         overlap = min(len(last), limit // 2)
         # The subqueries hide the numbers from the planner, so every part has the same row order.
@@ -94,9 +108,12 @@ def _join_parts(stream: Stream, text: str, parameters: Any) -> Result:
         try:
             result = _run(stream, part, parameters)
         except Error as error:
-            if not is_too_large(error) or limit == 1:
+            if not is_too_large(error):
                 raise
-            limit, may_grow = limit // 2, False
+            if limit == 1:
+                raise _refusal(error, f"row {count + 1} alone is too large",
+                               "Select fewer or shorter values") from None
+            limit = max(1, limit // _SHRINKAGE)
             continue
         rows = list(result["rows"])
         if rows[:overlap] != last[len(last) - overlap:]:
@@ -109,4 +126,4 @@ def _join_parts(stream: Stream, text: str, parameters: Any) -> Result:
         if len(rows) < limit:
             return result | {"rows": spool}
         count, last = count + len(rows) - overlap, rows[-_OVERLAP_ROWS_MAX:]
-        limit *= 2 if may_grow and size <= _GROWING_PART_BYTES_MAX else 1
+        limit = max(2, min(_GROWTH_MAX * limit, (limit - overlap) * _PART_BYTES // size))

@@ -171,9 +171,7 @@ def _starts_trigger(head: list[str]) -> bool:
 
 
 def pageable_text(sql: Sql) -> str | None:
-    """Returns the text to which LIMIT can be appended, or None if there is none."""
-    if sql.kind is not Kind.READ or sql.word not in ("select", "with"):
-        return None
+    """Returns the text of a SELECT to which LIMIT can be appended, or None if it has a LIMIT."""
     depth = end = 0
     for match in _TOKEN.finditer(sql.text):
         word = (match[1] or ";").lower()
