@@ -1,4 +1,4 @@
-"""The configured nodes, which cluster and node to use, and how long to keep trying."""
+"""The configured nodes, which of them to use, and how long to keep trying."""
 from __future__ import annotations
 
 import base64
@@ -9,13 +9,13 @@ import random
 import re
 import ssl
 import time
-from collections import Counter
 from collections.abc import Sequence
 from typing import Union
 from urllib.parse import unquote, urlsplit
 
 from ._errors import InterfaceError
 from ._http import NetworkError, Node, Response
+from ._identity import Identity, Reports, WrongCluster
 
 Hosts = Union[str, Sequence[str]]
 File = Union[str, "os.PathLike[str]", None]
@@ -32,6 +32,9 @@ _LOOKUPS_WITHOUT_SILENT_NODE = 8
 # An address may lead to several nodes, of which only one is in another cluster. Each of these
 # lookups uses new sockets.
 _LOOKUPS_BEFORE_ADOPTION = 10
+# While the cluster's ID is provisional, an address that was slow to fail is left alone for this
+# many times as long as it took. Slow is more than node_timeout divided by this number.
+_REVIEW_PAUSE_FACTOR = 10
 _SECONDS_BEFORE_WARNING = 2.0
 _HOST = re.compile(r"[0-9A-Za-z_.:%-]+")
 _HOLDS_NO_PASSWORD = re.compile(r"(?:[^@?=:]|://|:[0-9]{1,5}(?![^,/]))*")
@@ -89,79 +92,66 @@ class ClusterBackoff(Backoff):
         return super().wait()
 
 
-class WrongCluster(Exception):
-    """Nothing ran, because a node is in another cluster, or it is unclear which one is meant."""
-
-
 class Cluster:
     """Is shared by all connections of a process that have the same options.
 
-    It keeps the first ID that it learns, until every address reports the same other one. It has no
-    lock: threads that race can only cause a needless lookup.
+    It has no lock: threads that race can only cause a needless lookup.
     """
 
     def __init__(self, nodes: list[Node]) -> None:
         self.nodes = nodes
-        self.id = ""  # It stays empty with servers of release 0.3.0.
-        self.sqlite_version = ""
+        self.identity = Identity(nodes)
+        self.sqlite_versions: dict[str, str] = {}  # By the cluster's ID.
         self._preferred = nodes[0]
         self._requests_left = 0
         self._interval = _LOOKUP_INTERVAL_MIN
         self._skips: dict[Node, int] = {}
+        self._next_review: dict[Node, float] = {}  # For the addresses that were slow to fail.
         self._needs_vote = len(nodes) > 1
-        self._strangers: dict[Node, str] = {}  # The nodes that last reported another ID.
 
     @property
     def has_responded(self) -> bool:
         return any(node.has_responded for node in self.nodes)
 
-    def choose(self) -> Node:
-        """Returns the leader if it is a configured node that responds, or else another node.
+    def choose(self, node: Node | None = None) -> Node:
+        """Returns `node`, or else the leader if it is listed and responds, or else another node.
 
-        Raises WrongCluster while the first lookup finds two clusters at equally many addresses.
+        Raises WrongCluster while it is unclear which of two clusters the addresses mean.
         """
-        if self._requests_left <= 0 and (len(self.nodes) > 1 or self._strangers):
-            self._look_up()
-        self._requests_left -= 1
-        return self._preferred
+        if not node:
+            if self._requests_left <= 0 and (len(self.nodes) > 1 or self.identity.strangers):
+                self._look_up()
+            self._requests_left -= 1
+        if self.identity.is_provisional:
+            self._review()
+        return node or self._preferred
 
-    def report_failure(self, node: Node, is_silence: bool = False) -> None:
+    def report_failure(self, node: Node, is_silence: bool = False, token: str = "") -> None:
+        """Closes the sockets to the node with `token`, so that a balancer can choose another."""
+        node.close_idle(token)
         if is_silence:
             self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE
         if node is self._preferred:
             self._preferred = self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
             self._requests_left, self._interval = 0, _LOOKUP_INTERVAL_MIN
 
-    def check(self, node: Node, response: Response) -> None:
-        """Raises WrongCluster if the response comes from another cluster."""
-        found = response.cluster_id
-        self.id = self.id or found
-        if found and found != self.id:
-            self._strangers[node] = found
-            node.close_idle()
-            raise WrongCluster(f"{node.url} is in another cluster")
-        self._strangers.pop(node, None)
-
-    def describe_strangers(self) -> str:
-        """Returns what the message of a failure should end with."""
-        if not (strangers := dict(self._strangers)):
-            return ""
-        return (f". This process uses cluster {self.id} at "
-                f"{', '.join(node.url for node in self.nodes)}, but {_describe(strangers)}. Join "
-                "such a node to the cluster with an empty data directory, or remove its address. "
-                "A new cluster is accepted once every address reports it")
+    def confirm(self, node: Node) -> Response:
+        """Asks for the node's role. Raises WrongCluster if it is in another cluster."""
+        response = node.ask_role(self.identity.id)
+        self.identity.note(node, response)
+        self.identity.check(node, response)
+        return response
 
     def _look_up(self) -> None:
-        statuses, others = self._find_leader(self._vote() if self._needs_vote else {})
-        known = self.id
+        identity = self.identity
+        statuses, strangers = self._find_leader(self._vote() if self._needs_vote else {})
+        old, new = identity.id, identity.successor(strangers)
         for _ in range(_LOOKUPS_BEFORE_ADOPTION - 1):
-            if len(others) < len(self.nodes) or len(set(others)) > 1:
+            if not new or identity.successor(strangers) != new:
                 break
-            earlier, (statuses, others) = others, self._find_leader({})
-            if others != earlier:
-                break
-        else:
-            self._adopt(known, others[0])
+            statuses, strangers = self._find_leader({})
+        if new and identity.successor(strangers) == new:
+            identity.adopt(old, strangers)
             statuses, _ = self._find_leader({})
         if statuses:
             self._preferred = min(statuses, key=statuses.__getitem__)
@@ -170,66 +160,71 @@ class Cluster:
         self._requests_left = 0 if self._needs_vote else self._interval
         self._interval = min(2 * self._interval, _LOOKUP_INTERVAL_MAX)
 
-    def _ask(self, node: Node) -> Response | None:
+    def _review(self) -> None:
+        """Asks every address about a provisional ID, except those that were slow to fail."""
+        old, now = self.identity.id, time.monotonic()
+        self.identity.review({
+            node: response for node in self.nodes
+            if self._next_review.get(node, now) <= now and (response := self._ask(node))})
+        if self.identity.id != old:
+            self._look_up()
+
+    def _ask_unless_skipped(self, node: Node) -> Response | None:
         if skips := self._skips.get(node):
             self._skips[node] = skips - 1
             return None
+        return self._ask(node)
+
+    def _ask(self, node: Node) -> Response | None:
+        started_at = time.monotonic()
         try:
-            return node.ask_role(self.id)
+            return node.ask_role(self.identity.id)
         except NetworkError as error:
             if error.is_silence:
                 self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE
+            now = time.monotonic()
+            if now - started_at > node.timeout / _REVIEW_PAUSE_FACTOR:
+                self._next_review[node] = now + _REVIEW_PAUSE_FACTOR * (now - started_at)
             return None
 
     def _vote(self) -> dict[Node, Response | None]:
-        """Takes the ID that most addresses report, and returns the responses."""
+        """Asks the addresses until a majority agree on the first ID, and returns the responses."""
         responses: dict[Node, Response | None] = {}
-        ids: dict[Node, str] = {}  # Release 0.3.0 reports no ID.
+        votes: dict[Node, Response] = {}  # Release 0.3.0 reports no ID.
         for node in self.nodes:
-            response = responses[node] = self._ask(node)
+            response = responses[node] = self._ask_unless_skipped(node)
             if response and (response.cluster_id or response.status in (200, 301)):
-                ids[node] = response.cluster_id
-                if 2 * list(ids.values()).count(ids[node]) > len(self.nodes):
+                votes[node] = response
+                if self.identity.has_majority(response.cluster_id, votes):
                     break
-        ranks = Counter(filter(None, ids.values())).most_common(2)
-        if len(ranks) == 2 and ranks[0][1] == ranks[1][1] and not self.id:
+        try:
+            self.identity.elect(votes)
+        except WrongCluster:
             self._skips.clear()
-            raise WrongCluster("the addresses lead to different clusters, and none has the most: "
-                               f"{_describe(ids)}. List only the nodes of one cluster")
-        self.id = self.id or (ranks[0][0] if ranks else "")
-        self._needs_vote = not ids and not self.id and not any(
+            raise
+        self._needs_vote = not votes and not self.identity.id and not any(
             response and response.status == 401 for response in responses.values())
         return responses
 
-    def _find_leader(self, known: dict[Node, Response | None]) -> tuple[dict[Node, int], list[str]]:
-        """Returns the statuses of this cluster's nodes, and the ID of each other node."""
+    def _find_leader(self, known: dict[Node, Response | None]) -> tuple[dict[Node, int], Reports]:
+        """Returns the statuses of this cluster's nodes, and the responses of the other nodes."""
         first = self.nodes.index(self._preferred)
         statuses: dict[Node, int] = {}
-        others: list[str] = []
+        strangers: dict[Node, Response] = {}
         for node in self.nodes[first:] + self.nodes[:first]:
-            if not (response := known[node] if node in known else self._ask(node)):
+            if not (response := known[node] if node in known else self._ask_unless_skipped(node)):
                 continue
+            self.identity.note(node, response)
             try:
-                self.check(node, response)
+                self.identity.check(node, response)
             except WrongCluster:
-                others.append(response.cluster_id)
+                strangers[node] = response
                 continue
             statuses[node] = response.status
             if response.status == 200:
                 self._interval = _LOOKUP_INTERVAL_MAX
                 break
-        return statuses, others
-
-    def _adopt(self, old: str, new: str) -> None:
-        if self.id == old:  # Otherwise another thread has been faster.
-            self.id, self.sqlite_version = new, ""
-            self._strangers.clear()
-            _log.warning("Every address now reports Lockstep cluster %s instead of %s, as after a "
-                         "recovery. This process uses the new cluster from now on", new, old)
-
-
-def _describe(ids: dict[Node, str]) -> str:
-    return ", ".join(f"{node.url} is in cluster {found}" for node, found in ids.items() if found)
+        return statuses, strangers
 
 
 def find_cluster(hosts: Hosts, user: str | None, password: str | None, tls: bool | ssl.SSLContext,

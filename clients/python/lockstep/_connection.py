@@ -10,11 +10,11 @@ from typing import Any, Literal, NoReturn, TypeVar, overload
 
 from . import _errors
 from ._batch import Batch
-from ._cluster import (NODE_TIMEOUT, TIMEOUT, Backoff, File, Hosts, WrongCluster, check_seconds,
-                       find_cluster)
+from ._cluster import NODE_TIMEOUT, TIMEOUT, Backoff, File, Hosts, check_seconds, find_cluster
 from ._cursor import Cursor, CursorT, RowFactory
 from ._hrana import Result
 from ._http import NetworkError
+from ._identity import WrongCluster
 from ._limits import FUNCTION_ARG_QUERY, LIMITS, SQLITE_LIMIT_FUNCTION_ARG
 from ._sql import Sql, Statement, parse
 from ._stream import Stream
@@ -201,9 +201,10 @@ class Connection:
     def sqlite_version(self) -> str:
         """The server's version of SQLite. It is requested once per process."""
         cluster = self._stream.cluster
-        if not cluster.sqlite_version:
-            cluster.sqlite_version = self._ask_server("SELECT sqlite_version()")[0][0]
-        return cluster.sqlite_version
+        if not (version := cluster.sqlite_versions.get(cluster.identity.id, "")):
+            version = self._ask_server("SELECT sqlite_version()")[0][0]
+            cluster.sqlite_versions[cluster.identity.id] = version
+        return version
 
     def getlimit(self, category: int, /) -> int:
         """Returns a limit of the server. Only SQLITE_LIMIT_FUNCTION_ARG needs a request."""
@@ -223,9 +224,9 @@ class Connection:
             node, is_silence = None, False
             try:
                 node = cluster.choose()
-                cluster.check(node, node.ask_role(cluster.id))
-                if cluster.id:
-                    return cluster.id
+                cluster.confirm(node)
+                if cluster.identity.id:
+                    return cluster.identity.id
                 response = node.get(b"/status?key=store.cluster_id")
                 if response.status == 200 and (found := json.loads(response.body)):
                     return str(found)
@@ -237,7 +238,7 @@ class Connection:
             except NetworkError as error:
                 problem, is_silence = str(error), error.is_silence
             except WrongCluster as error:
-                problem = f"{error}{cluster.describe_strangers()}"
+                problem = f"{error}{cluster.identity.describe_strangers()}"
             except ValueError:
                 problem = f"the response of {node and node.url} is not JSON"
             if node:

@@ -7,10 +7,11 @@ from dataclasses import dataclass
 from typing import Any, NamedTuple
 from urllib.parse import urlencode
 
-from ._cluster import Cluster, ClusterBackoff, WrongCluster, check_seconds
+from ._cluster import Cluster, ClusterBackoff, check_seconds
 from ._connection import Connection
 from ._errors import OperationalError, PositionLostError, ProgrammingError
 from ._http import Channel, NetworkError, Node, Response, is_network_error, split_lines
+from ._identity import WrongCluster
 
 # A node sends a line at least every 10 s.
 _SILENCE_MAX = 15.0
@@ -61,7 +62,7 @@ def _follow(connection: Connection, position: Position | None, tables: Sequence[
         node = None
         try:
             node = cluster.choose()
-            cluster.check(node, node.ask_role(cluster.id))
+            cluster.confirm(node)
             for count, commit in enumerate(_read(cluster, node, _path(position, tables, follow))):
                 is_idle = not commit.events and commit.position == position
                 position = commit.position
@@ -71,7 +72,7 @@ def _follow(connection: Connection, position: Position | None, tables: Sequence[
                     yield commit
                 # A node that is cut off from the leader goes on reporting its old position.
                 if follow and count and is_idle and (
-                        node.ask_role(cluster.id).status not in (200, 301)):
+                        cluster.confirm(cluster.choose(node)).status not in (200, 301)):
                     raise _Unavailable(f"{node.url} knows no leader")
             if not follow:
                 return
@@ -82,7 +83,7 @@ def _follow(connection: Connection, position: Position | None, tables: Sequence[
             if not backoff.wait():
                 raise OperationalError(f"no node could serve the change feed within {timeout:g} s. "
                                        f"The last attempt failed with: {error}"
-                                       f"{cluster.describe_strangers()}") from None
+                                       f"{cluster.identity.describe_strangers()}") from None
 
 
 def _path(position: Position | None, tables: Sequence[str], follow: bool) -> bytes:
@@ -107,7 +108,7 @@ def _read(cluster: Cluster, node: Node, path: bytes) -> Iterator[Commit]:
         channel.send(node.format_get(path))
         status, head = channel.read_head()
         response = Response(status, head, b"")
-        cluster.check(node, response)  # This socket may lead to another node than the last.
+        cluster.identity.check(node, response)  # This socket may lead to another node.
         if status != 200:
             raise _refusal(node, status, b"".join(channel.read_body(head)).decode(errors="replace"))
         cluster_id = response.cluster_id

@@ -6,9 +6,10 @@ import os
 from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
-from ._cluster import Cluster, ClusterBackoff, WrongCluster
+from ._cluster import Cluster, ClusterBackoff
 from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
+from ._identity import WrongChoice, WrongCluster
 from ._spool import SpoolError, decode_json
 
 Result = dict[str, Any]  # Its "rows" are a list, or a Spool.
@@ -107,26 +108,27 @@ class Call:
         self._tls_refusals: set[Node] = set()
 
     def attempt(self, request: bytes, key: bytes = b"", may_be_slow: bool = True) -> Reply:
-        cluster = self._cluster
+        cluster, identity = self._cluster, self._cluster.identity
         try:
-            node = self.node = self.node or cluster.choose()
+            node = self.node = cluster.choose(self.node)
+        except WrongChoice as error:
+            return Reply("WRONG_CLUSTER", str(error))
         except WrongCluster as error:
             return Reply("UNAVAILABLE", str(error))
-        current = cluster.id
+        current = identity.id
         self.cluster_id = self.cluster_id or current
         if self.cluster_id != current:
-            return Reply(REPLACED, f"cluster {self.cluster_id} was replaced by cluster {current}, "
-                                   "as after a recovery")
-        is_silence = False
+            return Reply(REPLACED, f"cluster {self.cluster_id} was replaced by cluster {current}")
+        is_silence, response = False, None
         try:
             response = node.post(b"/v3/pipeline", request, current, key, may_be_slow=may_be_slow)
             reply = _parse(node, response)
             if reply.code == "WRONG_CLUSTER":
                 reply.code = "UNAVAILABLE"
-                cluster.check(node, response)
-            elif not current:
-                self.cluster_id = response.cluster_id
-                cluster.id = cluster.id or self.cluster_id
+                identity.check(node, response)
+            elif not (current and identity.is_established):
+                self.cluster_id = current or response.cluster_id
+                identity.note(node, response)
         except WrongCluster as error:
             reply = Reply("UNAVAILABLE", str(error))
         except SpoolError as error:  # The socket is closed, and with it the stream.
@@ -140,9 +142,10 @@ class Call:
                 reply = Reply("TLS_REFUSED" if is_final else reply.code,
                               f"{error}; check tls, ca_file, cert_file and key_file")
         if reply.code in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "TRANSACTION_ABORTED", "SQLITE_BUSY"):
-            cluster.report_failure(node, is_silence)
+            token = response.header("x-lockstep-node") if response else ""
+            cluster.report_failure(node, is_silence, token)
             if not reply.has_run:
-                reply.message += cluster.describe_strangers()
+                reply.message += identity.describe_strangers()
                 self.node = None
         return reply
 

@@ -65,6 +65,11 @@ class Response(NamedTuple):
     def cluster_id(self) -> str:
         return _header(self.head, "x-lockstep-cluster-id")
 
+    @property
+    def is_alone(self) -> bool:
+        """The node is the only member of a cluster that did not come from a forced recovery."""
+        return b"\r\nx-lockstep-alone: true" in self.head
+
 
 def _header(head: bytes, name: str) -> str:
     rest = head.partition(f"\r\n{name}:".encode())[2]
