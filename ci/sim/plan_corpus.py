@@ -3,8 +3,8 @@
 
 Every plan must pass without an injected bug, with its own noise seed and with the next few. A plan
 that names an injected bug is also replayed with that bug. If it then no longer violates its
-invariant, it is reported as stale. That is not a failure, because any change of the code may shift
-a run.
+invariant, it is reported as stale. Any change of the code may shift a run, so the check fails only
+if more than a tenth of these plans are stale.
 """
 import argparse
 import json
@@ -64,7 +64,10 @@ def check(plans: list[Path], scratch: Path) -> bool:
           f"{len(with_bug) - len(stale)} of {len(with_bug)} still expose their injected bug")
     if stale:
         print("to renew the stale plans, run ci/sim/plan_corpus.py --refresh", *stale)
-    return len(passing) == len(plans)
+    is_fresh = len(stale) * 10 <= len(with_bug)
+    if not is_fresh:
+        print(f"FAILED: {len(stale)} of {len(with_bug)} plans are stale; at most a tenth may be")
+    return is_fresh and len(passing) == len(plans)
 
 
 def shrink_into(plan: Path, bug: str, scratch: Path, *start: object) -> bool:
