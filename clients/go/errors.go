@@ -169,6 +169,17 @@ func neverResponded(last *Error) *Error {
 	return failure
 }
 
+// explainLargeResult adds the limit and the remedy if a result was too large. The node reports that
+// in two ways, and SQLITE_TOOBIG is also the code for a single value that is too large.
+func (e *Error) explainLargeResult() {
+	if e.Code == "RESPONSE_TOO_LARGE" || (e.Code == "SQLITE_TOOBIG" && strings.HasPrefix(e.Message, "result too large")) {
+		reason, _, _ := strings.Cut(e.Message, "; ")
+		e.Message = reason + "; a result is limited to 64 MiB where the node cannot stream it, as after a transaction's first write " +
+			"or after BEGIN EXCLUSIVE, which RunTransaction uses after six conflicts; read before the first write or outside " +
+			"the transaction, or select fewer rows"
+	}
+}
+
 // outcomeUnknown does not wrap a failure of the driver, which might match ErrRetryable.
 func outcomeUnknown(last error) *Error {
 	unknown := newError(codeUnknown, "the outcome of the commit is unknown, so check the data before you repeat it: %s",

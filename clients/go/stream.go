@@ -334,6 +334,7 @@ func (s *stream) post(ctx context.Context, target, key string, requests []byte, 
 	}
 	if answer.err != nil {
 		answer.err.isStreamLost = head.isStreamLost
+		answer.err.explainLargeResult()
 	}
 	return answer, nil
 }

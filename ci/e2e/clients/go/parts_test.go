@@ -51,6 +51,24 @@ func TestResultAboveTheResponseLimitComesFromOneSnapshot(t *testing.T) {
 	})
 }
 
+func TestLimitInAWriteTransactionIsExplained(t *testing.T) {
+	db := open(t)
+	// The rows of the first query exceed the limit, and those of the second only as JSON.
+	for _, each := range []struct{ query, code string }{
+		{wideRows(7000, "''"), "SQLITE_TOOBIG"},
+		{"SELECT zeroblob(1000000) FROM (" + wideRows(55, "''") + ")", "RESPONSE_TOO_LARGE"},
+	} {
+		err := lockstep.RunTransaction(ctx, db, &sql.TxOptions{Isolation: lockstep.LevelExclusive}, func(tx *sql.Tx) error {
+			return errorOf(tx.Query(each.query))
+		})
+		says(t, err, "limited to 64 MiB")
+		says(t, err, "read before the first write or outside the transaction, or select fewer rows")
+		if code := err.(*lockstep.Error).Code; code != each.code {
+			t.Errorf("got the code %s, want %s", code, each.code)
+		}
+	}
+}
+
 func TestFailureAfterSomePartsReturnsNoRows(t *testing.T) {
 	db := open(t)
 	says(t, errorOf(db.Query(wideRows(300, "abs(-9223372036854775508 - i)"))), "integer overflow")
