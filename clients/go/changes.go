@@ -110,6 +110,9 @@ func FollowChanges(ctx context.Context, db *sql.DB, options FeedOptions, handle 
 	}
 	f := feed{cluster: opened.cluster, options: options, handle: handle}
 	for {
+		if failure := f.cluster.reviewChoice(ctx); failure != nil {
+			return failure
+		}
 		choice := f.cluster.choose(ctx)
 		failure, err := f.follow(ctx, choice)
 		if err != nil {
@@ -177,9 +180,10 @@ func feedFailure(address string, status int, text string) *Error {
 }
 
 func (f *feed) checkCluster(ctx context.Context, got report) *Error {
+	defer f.cluster.noteSize(got.clusterID, got.isAlone) // The first report sets the ID below.
 	switch own := f.cluster.clusterID(); {
 	case got.isForeign(own):
-		return f.cluster.meetStranger(ctx, got.node.address, own, got.clusterID)
+		return f.cluster.meetStranger(ctx, own, got)
 	case got.clusterID != "":
 		return f.cluster.admit(got.node.address, got.clusterID)
 	}
@@ -205,7 +209,7 @@ func (f *feed) follow(ctx context.Context, from *choice) (*Error, error) {
 	}
 	f.cluster.hasResponded.Store(true)
 	// Behind a load balancer, this may be another node than the one that was asked.
-	if got := (report{from.node, head.status, head.clusterID}); got.isForeign(f.cluster.clusterID()) {
+	if got := head.reportOf(from.node); got.isForeign(f.cluster.clusterID()) {
 		return f.checkCluster(ctx, got), nil
 	}
 	if head.status != 200 {
@@ -243,6 +247,12 @@ func (f *feed) follow(ctx context.Context, from *choice) (*Error, error) {
 			continue
 		}
 		f.pauses = backoff{}
+		if failure := f.cluster.reviewChoice(ctx); failure != nil {
+			return failure, nil
+		}
+		if own := f.cluster.clusterID(); head.reportOf(from.node).isForeign(own) {
+			return f.cluster.wrongCluster(address, own, head.clusterID), nil
+		}
 		// A node that is cut off from the others keeps reporting its old position.
 		if len(line.Events) == 0 && len(f.cluster.nodes) > 1 {
 			if found := f.cluster.lookUp(ctx, from.node); found.isLeader && found.node != from.node {

@@ -81,7 +81,7 @@ func (e *Error) Unwrap() error { return e.cause }
 func (e *Error) Is(target error) bool {
 	switch target {
 	case ErrRetryable:
-		return e.isRollback() || e.isOverload() || e.Code == codeExpired || e.Code == codeWrongCluster
+		return e.isRollback() || e.isOverload() || e.Code == codeExpired || (e.Code == codeWrongCluster && !e.isFinal)
 	case ErrOutcomeUnknown:
 		return e.Code == codeUnknown
 	case ErrChangesLost:

@@ -108,6 +108,13 @@ func (h *httpConn) greet(ctx context.Context) (response, error) {
 	return head, err
 }
 
+// giveUpNode makes the other connections to this one's node stale.
+func (h *httpConn) giveUpNode() {
+	if token := h.nodeToken; token != "" {
+		h.node.givenUp.Store(&token)
+	}
+}
+
 // isStale reports that another connection has given this one's node up since the last call.
 func (h *httpConn) isStale() bool {
 	last := h.node.givenUp.Load()

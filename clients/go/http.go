@@ -65,6 +65,7 @@ type response struct {
 	clusterID, nodeToken string
 	isUnreachable        bool // Said of the node that a health check has named.
 	isStreamLost         bool
+	isAlone              bool // The node is the only member of its cluster, and not because of a recovery.
 
 	// These are set by exchange. The body is valid until its next call, and follows the parts.
 	body  []byte
@@ -226,6 +227,8 @@ func (r *response) addHeader(line []byte) bool {
 		r.nodeToken = string(value)
 	case isToken(name, "X-Lockstep-Node-Reachable"):
 		r.isUnreachable = isToken(value, "false")
+	case isToken(name, "X-Lockstep-Alone"):
+		r.isAlone = isToken(value, "true")
 	case isToken(name, "X-Lockstep-Stream"):
 		r.isStreamLost = isToken(value, "lost")
 	}

@@ -1,7 +1,8 @@
 // Keeps a connector with one cluster, even if one of its addresses comes to belong to another.
 //
 // Every request names the cluster, and a node of another one refuses it before anything runs. The
-// connector's ID changes only when all addresses report the same new one, as after a recovery.
+// connector's ID changes only when all addresses report the same new one, as after a recovery, or
+// when a provisional choice ends.
 
 package lockstep
 
@@ -22,16 +23,35 @@ type identity struct {
 	// Until this is set, the ID of a single response is not trusted, because there are other addresses to ask.
 	isSurveyed atomic.Bool
 	tie        atomic.Value // A string that lists the reports of the last survey, if that was a tie.
+	// A node of the connector's cluster has responded without saying that it is alone.
+	hasSeenPeers atomic.Bool
+	provisional  atomic.Pointer[provisional] // Nil unless the choice of the ID is provisional.
 }
 
 func (c *cluster) clusterID() string { return c.id.Load().(string) }
+
+// noteSize takes what a response says about the size of its cluster.
+func (c *cluster) noteSize(reported string, isAlone bool) {
+	if !isAlone && !c.hasSeenPeers.Load() && reported != "" && reported == c.clusterID() {
+		c.hasSeenPeers.Store(true)
+	}
+}
+
+func (c *cluster) adopt(id string, isAlone bool) {
+	c.id.Store(id)
+	c.noteSize(id, isAlone)
+	c.provisional.Store(nil)
+}
 
 // report is a node's response to a lookup. Its status is 0 if there was none.
 type report struct {
 	node      *node
 	status    int
 	clusterID string
+	isAlone   bool
 }
+
+func (r *response) reportOf(n *node) report { return report{n, r.status, r.clusterID, r.isAlone} }
 
 func (r report) isForeign(own string) bool {
 	return own != "" && r.clusterID != "" && r.clusterID != own
@@ -40,7 +60,7 @@ func (r report) isForeign(own string) bool {
 // probe asks whether the node leads, and which cluster it belongs to.
 func (n *node) probe(ctx context.Context, clusterID string) report {
 	head, _ := n.ask(ctx, call{target: leaderOnlyPath, clusterID: clusterID}, []byte(`{"requests":[{"type":"close"}]}`))
-	return report{n, head.status, head.clusterID}
+	return head.reportOf(n)
 }
 
 // probeAll asks all nodes at once, and yields their reports as they arrive.
@@ -63,7 +83,7 @@ func (c *cluster) probeAll(ctx context.Context) func(func(report) bool) {
 // survey takes the ID that most addresses report, so that a new process does not pick a stray node.
 // It returns false if no node has responded.
 func (c *cluster) survey(ctx context.Context) (hasResponse bool) {
-	votes, lines := map[string]int{}, []string(nil)
+	votes, voters, lines := map[string]int{}, map[string]report{}, []string(nil)
 	for got := range c.probeAll(ctx) {
 		hasResponse = hasResponse || got.status != 0
 		// A node that serves the lookup without an ID runs an older release.
@@ -73,6 +93,7 @@ func (c *cluster) survey(ctx context.Context) (hasResponse bool) {
 		if got.clusterID != "" {
 			lines = append(lines, got.node.address+" is in "+got.clusterID)
 		}
+		voters[got.clusterID] = got
 		if votes[got.clusterID]++; votes[got.clusterID] > len(c.nodes)/2 {
 			break
 		}
@@ -80,22 +101,30 @@ func (c *cluster) survey(ctx context.Context) (hasResponse bool) {
 	if len(votes) == 0 || ctx.Err() != nil {
 		return hasResponse
 	}
-	best, most, isTie := "", 0, false
-	for id, count := range votes {
-		if id != "" && count >= most {
-			best, most, isTie = id, count, count == most
-		}
-	}
+	best, isTie := mostReported(votes)
 	if isTie {
 		slices.Sort(lines)
 		c.tie.Store(strings.Join(lines, ", "))
 		return true
 	}
-	if votes[""] <= len(c.nodes)/2 {
-		c.id.CompareAndSwap("", best)
+	if votes[""] <= len(c.nodes)/2 && c.id.CompareAndSwap("", best) {
+		c.noteSize(best, voters[best].isAlone)
+		if voters[best].isAlone && votes[best] <= len(c.nodes)/2 {
+			c.provisional.Store(newProvisional(c.nodes, voters[best]))
+		}
 	}
 	c.isSurveyed.Store(true)
 	return true
+}
+
+func mostReported(votes map[string]int) (best string, isTie bool) {
+	most := 0
+	for id, count := range votes {
+		if id != "" && count >= most {
+			best, most, isTie = id, count, count == most
+		}
+	}
+	return best, isTie
 }
 
 // admit judges the ID in the response to a request that named no cluster. The first one is kept.
@@ -120,22 +149,30 @@ func (c *cluster) admit(address, reported string) *Error {
 
 // meetStranger is called when a node belongs to another cluster than `own`. It adopts that cluster if
 // every address reports it. In any case the node's request has failed, and may be sent again.
-func (c *cluster) meetStranger(ctx context.Context, address, own, reported string) *Error {
+func (c *cluster) meetStranger(ctx context.Context, own string, stranger report) *Error {
+	if stranger.isAlone && c.hasSeenPeers.Load() {
+		failure := c.wrongCluster(stranger.node.address, own, stranger.clusterID)
+		failure.Message += "; that node is the only member of its cluster and may have lost its data, so the driver " +
+			"does not adopt it; restart the program if the change is intended"
+		return failure
+	}
 	select {
 	case c.lookingUp <- struct{}{}:
-		if c.clusterID() == own && reported != "" && c.allReport(ctx, reported) {
-			c.id.Store(reported)
+		// Only reviewChoice leaves a provisional choice for a larger cluster, because the program must be told.
+		mayAdopt := stranger.clusterID != "" && (stranger.isAlone || c.provisional.Load() == nil)
+		if mayAdopt && c.clusterID() == own && c.allReport(ctx, stranger) {
+			c.adopt(stranger.clusterID, stranger.isAlone)
 		}
 		<-c.lookingUp
 	case <-ctx.Done():
 	}
-	return c.wrongCluster(address, own, reported)
+	return c.wrongCluster(stranger.node.address, own, stranger.clusterID)
 }
 
-func (c *cluster) allReport(ctx context.Context, id string) bool {
+func (c *cluster) allReport(ctx context.Context, first report) bool {
 	for range adoptionRounds {
 		for got := range c.probeAll(ctx) {
-			if got.clusterID != id {
+			if got.clusterID != first.clusterID || got.isAlone != first.isAlone {
 				return false
 			}
 		}

@@ -186,6 +186,7 @@ func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	d.staysOnNode = (isBroken && d.failures == 0) || failure.Code == codeBatonReused || failure.Code == codeConflict
 	if !d.staysOnNode {
 		s.choice.failed.Store(true)
+		s.leaveNode()
 	}
 	return true
 }
@@ -248,9 +249,20 @@ func (s *stream) disconnect() {
 	}
 }
 
+// leaveNode drops all connections to the node at the other end, so that a load balancer can choose another.
+func (s *stream) leaveNode() {
+	if s.http != nil {
+		s.http.giveUpNode()
+	}
+	s.disconnect()
+}
+
 // attempt sends the request once. A stream is opened first, because a transaction that began
 // without a baton could not be rolled back if its first response were lost.
 func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
+	if failure := s.cluster.reviewChoice(ctx); failure != nil {
+		return reply{}, failure
+	}
 	target := pipelinePath
 	if !d.staysOnNode {
 		s.choice = s.cluster.choose(ctx)
@@ -315,15 +327,16 @@ func (s *stream) post(ctx context.Context, target, key string, requests []byte, 
 		return reply{}, failure
 	}
 	if err != nil {
-		if token := h.nodeToken; token != "" && errors.Is(err, errSilent) && ctx.Err() == nil {
-			h.node.givenUp.Store(&token)
+		if errors.Is(err, errSilent) && ctx.Err() == nil {
+			h.giveUpNode()
 		}
 		return reply{}, networkError(address, err, false)
 	}
 	if !s.cluster.hasResponded.Load() {
 		s.cluster.hasResponded.Store(true)
 	}
-	if failure := s.refusal(ctx, target, &head); failure != nil {
+	failure := s.refusal(ctx, target, &head)
+	if s.cluster.noteSize(head.clusterID, head.isAlone); failure != nil {
 		head.parts.close()
 		return reply{}, failure
 	}
@@ -348,8 +361,8 @@ func (s *stream) refusal(ctx context.Context, target string, head *response) *Er
 	if head.status != 200 || (head.parts != nil && isFailure(head.body)) {
 		failure := decodeFailure(address, head.status, head.body)
 		if failure.Code == codeWrongCluster {
-			s.disconnect() // A load balancer may give the next connection to another node.
-			return s.cluster.meetStranger(ctx, address, s.clusterID, head.clusterID)
+			s.leaveNode()
+			return s.cluster.meetStranger(ctx, s.clusterID, head.reportOf(s.choice.node))
 		}
 		return failure
 	}

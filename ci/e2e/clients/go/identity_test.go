@@ -8,8 +8,13 @@ import (
 	"errors"
 	"io"
 	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +26,7 @@ type relay struct {
 	sync.Mutex
 	address, target string
 	sockets         []net.Conn
+	accepted        atomic.Int64
 }
 
 func newRelay(t *testing.T, target string) *relay {
@@ -29,6 +35,7 @@ func newRelay(t *testing.T, target string) *relay {
 	t.Cleanup(func() { listener.Close(); r.replace("") })
 	go func() {
 		for near, err := listener.Accept(); err == nil; near, err = listener.Accept() {
+			r.accepted.Add(1)
 			r.Lock()
 			if far, err := net.Dial("tcp", r.target); err != nil {
 				near.Close()
@@ -68,11 +75,15 @@ func openRelayed(t *testing.T, timeout time.Duration, relays ...*relay) *sql.DB 
 	return openConfig(t, config)
 }
 
+// loneNode starts a cluster of one node, whose table `orders` has this item.
+func loneNode(t *testing.T, item string) (address string) {
+	address = control(t, "separate")
+	run(t, openConfig(t, lockstep.Config{Addresses: []string{address}}), "CREATE TABLE orders(item); INSERT INTO orders VALUES(?)", item)
+	return address
+}
+
 func TestClusterIsKeptUntilEveryAddressReportsAnother(t *testing.T) {
-	own, stray := control(t, "separate"), control(t, "separate")
-	direct := func(address string) *sql.DB { return openConfig(t, lockstep.Config{Addresses: []string{address}}) }
-	run(t, direct(own), "CREATE TABLE orders(item); INSERT INTO orders VALUES('own')")
-	run(t, direct(stray), "CREATE TABLE orders(item); INSERT INTO orders VALUES('stray')")
+	own, stray := loneNode(t, "own"), loneNode(t, "stray")
 	first, second, third := newRelay(t, own), newRelay(t, own), newRelay(t, own)
 	db, hasty := openRelayed(t, patience, first, second, third), openRelayed(t, 300*time.Millisecond, first, second, third)
 	ok(t, errors.Join(db.Ping(), hasty.Ping()))
@@ -112,6 +123,114 @@ func TestClusterIsKeptUntilEveryAddressReportsAnother(t *testing.T) {
 	ok(t, reading.Rollback())
 	expect(t, db, "SELECT * FROM orders", "stray")
 	is(t, follow(db, &start), lockstep.ErrChangesLost)
+}
+
+func TestLoneNodeIsNotAdoptedAfterALargerCluster(t *testing.T) {
+	own, stray := loneNode(t, "own"), loneNode(t, "stray")
+	balancer := newRelay(t, own)
+	db := openRelayed(t, time.Second, balancer)
+	ok(t, db.Ping())
+	control(t, "grow/"+own)
+	waitUntil(t, "the grown cluster", func() bool { return db.Ping() == nil })
+
+	balancer.replace(stray)
+	err := errorOf(db.Exec("INSERT INTO orders VALUES('lost')"))
+	says(t, err, "only member of its cluster")
+	says(t, err, "restart the program if the change is intended")
+	expect(t, openRelayed(t, patience, balancer), "SELECT * FROM orders", "stray") // A new process.
+
+	control(t, "grow/"+stray)
+	waitUntil(t, "the adoption of a larger cluster", func() bool { return db.Ping() == nil })
+	expect(t, db, "SELECT * FROM orders", "stray")
+}
+
+func TestProvisionalChoiceOfALoneNodeEnds(t *testing.T) {
+	own, stray := loneNode(t, "own"), loneNode(t, "stray")
+	control(t, "grow/"+own)
+	first, second, third := newRelay(t, stray), newRelay(t, ""), newRelay(t, "")
+	confirmed := openRelayed(t, patience, first, second, third)
+	ok(t, confirmed.Ping())
+	second.replace(stray)
+	waitUntil(t, "requests that ask no other address", func() bool {
+		before := third.accepted.Load()
+		ok(t, errors.Join(confirmed.Ping(), confirmed.Ping()))
+		time.Sleep(300 * time.Millisecond)
+		return third.accepted.Load() == before
+	})
+
+	second.replace("")
+	db, late := openRelayed(t, patience, first, second, third), openRelayed(t, patience, first, second, third)
+	run(t, db, "INSERT INTO orders VALUES('early')")
+	ok(t, late.Ping())
+	tx := must(db.Begin())
+	run(t, tx, "INSERT INTO orders VALUES('open')")
+	second.replace(own)
+	third.replace(own)
+	waitUntil(t, "an error", func() bool { return db.Ping() != nil })
+	for _, err := range []error{
+		tx.Commit(),
+		errorOf(db.Exec("INSERT INTO orders VALUES('lost')")),
+		lockstep.FollowChanges(ctx, db, lockstep.FeedOptions{}, func(lockstep.Commit) error { return errors.New("served") }),
+	} {
+		says(t, err, "lone node "+first.address+" (cluster")
+		if says(t, err, "earlier writes went to the lone node"); errors.Is(err, lockstep.ErrRetryable) {
+			t.Errorf("%q is retryable", err)
+		}
+	}
+	expect(t, confirmed, "SELECT * FROM orders", "stray early")
+
+	first.replace("")
+	waitUntil(t, "the majority's cluster", func() bool { return db.Ping() == nil })
+	expect(t, db, "SELECT * FROM orders", "own")
+	first.replace(own) // A pool that was idle until the lone node had joined is told too.
+	says(t, late.Ping(), "earlier writes went to the lone node")
+	waitUntil(t, "the majority's cluster", func() bool { return late.Ping() == nil })
+}
+
+func TestSilentAddressDoesNotSlowAProvisionalChoice(t *testing.T) {
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer silent.Close()
+	other := newRelay(t, "")
+	db := openRelayed(t, patience, newRelay(t, loneNode(t, "own")), other)
+	ok(t, db.Ping())
+	other.redirect(silent.Addr().String())
+	before := other.accepted.Load()
+	waitUntil(t, "a request that asks the silent address", func() bool { return db.Ping() == nil && other.accepted.Load() > before })
+	waitUntil(t, "a quick request", func() bool {
+		began := time.Now()
+		ok(t, db.Ping())
+		return time.Since(began) < 200*time.Millisecond
+	})
+}
+
+func TestRetryBehindOneAddressUsesNewConnections(t *testing.T) {
+	healthy := loneNode(t, "own")
+	var isCutOff atomic.Bool
+	var refusals atomic.Int64
+	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: healthy})
+	forward.ModifyResponse = func(r *http.Response) error { r.Header.Del("X-Lockstep-Node"); return nil }
+	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if w.Header().Set("X-Lockstep-Node", "0123456789abcdef"); !isCutOff.Load() {
+			forward.ServeHTTP(w, r)
+			return
+		}
+		refusals.Add(1)
+		http.Error(w, `{"message":"leader not found","code":"UNAVAILABLE"}`, http.StatusServiceUnavailable)
+	}))
+	defer other.Close()
+	balancer := newRelay(t, other.Listener.Addr().String())
+	db := openRelayed(t, 10*time.Second, balancer)
+	busy, idle := must(db.Conn(ctx)), must(db.Conn(ctx))
+	defer busy.Close()
+	defer idle.Close()
+
+	isCutOff.Store(true)
+	balancer.redirect(healthy)
+	run(t, busy, "INSERT INTO orders VALUES('moved')")
+	expect(t, idle, "SELECT * FROM orders", "own moved")
+	if count := refusals.Load(); count != 1 {
+		t.Errorf("the unavailable node got %d requests, want 1", count)
+	}
 }
 
 func TestFailoverLeavesAFrozenNodeBehindOneAddress(t *testing.T) {
