@@ -73,6 +73,23 @@ TEST_F(StopWithTransactions, a_follower_waits_for_a_transaction_that_goes_on_thr
   EXPECT_TRUE(exits_within(follower_, seconds(1))) << violation();
 }
 
+TEST_F(StopWithTransactions, a_follower_waits_until_a_client_has_learned_of_its_rollback) {
+  begin_with_table();
+  ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t VALUES(0)")) << reply_;
+  const auto cancelled = world->ask(
+      leader_,
+      {.method = "DELETE",
+       .target = "/statements/" + std::to_string(world->machine(leader_).node().writes().at(0).id),
+       .headers = {},
+       .body = ""});
+  ASSERT_EQ(cancelled.value().status / 100, 2U) << cancelled->body;
+  world->stop(follower_, false, std::nullopt);
+  world->run_for(seconds(1));
+  EXPECT_FALSE(run(other_, "COMMIT"));
+  EXPECT_TRUE(reply_.contains("TRANSACTION_ABORTED")) << reply_;
+  EXPECT_TRUE(exits_within(follower_, seconds(1))) << violation();
+}
+
 TEST_F(StopWithTransactions, the_injected_bug_ends_that_transaction) {
   switch_bug_on(bug_named("stop_ends_transactions"));
   begin_with_table();
