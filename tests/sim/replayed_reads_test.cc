@@ -34,7 +34,7 @@ bool passes(const std::string& one, const std::string& two, bool transaction = f
     const char* const text = index == 1 ? "CREATE TABLE buyer(id INT); INSERT INTO buyer VALUES(1)"
                                         : "UPDATE buyer SET id = id + 1";
     std::string command = api::single_statement(text, {});
-    wire::stamp_command(command, {.now = {}, .seed = index});
+    wire::stamp_command(command, {.now = {}, .seed = {index, ~index}});
     const ExecutedWrite write = leader.execute(command);
     leader.report(write, both);
     reads.judge_after(LogIndex{index}, {&write, 1}, both.plain());

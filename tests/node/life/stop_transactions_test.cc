@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "node/stream/streams.h"
 #include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {
@@ -76,13 +77,9 @@ TEST_F(StopWithTransactions, a_follower_waits_for_a_transaction_that_goes_on_thr
 TEST_F(StopWithTransactions, a_follower_waits_until_a_client_has_learned_of_its_rollback) {
   begin_with_table();
   ASSERT_TRUE(run(follower_, "BEGIN") && run(follower_, "INSERT INTO t VALUES(0)")) << reply_;
-  const auto cancelled = world->ask(
-      leader_,
-      {.method = "DELETE",
-       .target = "/statements/" + std::to_string(world->machine(leader_).node().writes().at(0).id),
-       .headers = {},
-       .body = ""});
-  ASSERT_EQ(cancelled.value().status / 100, 2U) << cancelled->body;
+  world->machine(leader_).as_step([](node::Node& node) {
+    EXPECT_TRUE(node.cancel_write(node.streams().status().writer.value().write_id));
+  });
   world->stop(follower_, false, std::nullopt);
   world->run_for(seconds(1));
   EXPECT_FALSE(run(other_, "COMMIT"));
