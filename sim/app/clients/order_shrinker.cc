@@ -30,10 +30,10 @@ Order with_range_dropped(Order order, std::ptrdiff_t first, std::ptrdiff_t end) 
 // The switches outside the range keep their places in each client's requests.
 Order with_range_grouped(Order order, std::ptrdiff_t first, std::ptrdiff_t end) {
   std::map<ClientId, std::size_t> ranks;
+  std::multimap<std::size_t, Turn> by_rank;  // It keeps the order of equal keys.
   for (auto each = order.begin() + first; each != order.begin() + end; ++each)
-    ranks.emplace(each->client, ranks.size());
-  std::ranges::stable_sort(order.begin() + first, order.begin() + end, {},
-                           [&ranks](const Turn& turn) { return ranks.at(turn.client); });
+    by_rank.emplace(ranks.emplace(each->client, ranks.size()).first->second, *each);
+  for (const auto& [rank, turn] : by_rank) order[static_cast<std::size_t>(first++)] = turn;
   return order;
 }
 
