@@ -169,7 +169,7 @@ class ReplyDecoder {
     require(last.status != Status::skipped);
     if (last.is_ok()) last.rows.insert(last.rows.begin(), parts.rows.begin(), parts.rows.end());
   }
-  // Judges `used_writer` by the statements of this request that precede the operation.
+  // Checks `used_writer` against the statements of this request that precede the operation.
   void check_writer_use(const json::value& response,
                         const std::vector<std::vector<Outcome>>& done) {
     if (!call_.asks_for_facts || is_lost_) {
