@@ -11,6 +11,7 @@
 
 #include "base/version.h"
 #include "sim/check/history/printable.h"
+#include "sim/world/instruments/tables.h"
 #include "sql/fingerprint.h"
 
 namespace lockstep::sim {
@@ -32,6 +33,10 @@ void visit_coverage(Coverage& coverage, const CountVisitor& visit) {
     visit("disk_errors", kRefusalNames[i], coverage.refusals[i]);
   for (std::size_t i = 0; i < kRuleCount; ++i)
     visit("invariants_checked", kRules[i], coverage.judged[i]);
+  for (std::size_t i = 0; i < tunable_rows().size(); ++i)
+    visit("tunable_seeds", tunable_rows()[i].name, coverage.instruments.tunables[i]);
+  for (std::size_t i = 0; i < defence_rows().size(); ++i)
+    visit("defence_seeds", defence_rows()[i].name, coverage.instruments.defences[i]);
 }
 
 // Gives each counter its name in a record. `visit` may change the counter.

@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <iterator>
 
+#include "sim/world/instruments/tables.h"
 #include "sim/world/upgrades.h"
 
 namespace lockstep::sim {
@@ -95,6 +96,7 @@ Swarm draw_seed_swarm(std::uint64_t seed) {
   const bool is_taken = swarm.any_fault() ? rng.chance(1, 12) : rng.chance(2, 3);
   if (is_taken) return draw_availability_swarm(rng);
   draw_versions(Rng(seed).derive("versions"), swarm);
+  draw_tunables(Rng(seed).derive("tunables"), swarm);
   return swarm;
 }
 

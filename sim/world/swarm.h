@@ -6,6 +6,8 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -210,6 +212,8 @@ struct Swarm {
   SimLanes::Options lanes;
   Scarcity::Options scarcity;
   node::NodeOptions node;  // identity and seeds are filled in per start
+  // The tunables that do not have their production values. See sim/world/instruments/tables.h.
+  std::map<std::string, std::int64_t, std::less<>> tunables;
 
   [[nodiscard]] std::size_t machines() const { return nodes + (learner ? 1 : 0); }
   [[nodiscard]] bool any_fault() const;

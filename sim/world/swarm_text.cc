@@ -3,6 +3,7 @@
 
 #include "sim/world/availability.h"
 #include "sim/world/discovery.h"
+#include "sim/world/instruments/tables.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
@@ -71,6 +72,18 @@ constexpr std::array<const char*, kActs> kActNames = {
     "interactive transaction",
     "interactive transfer",
 };
+
+std::string describe_tunables(const Swarm& swarm) {
+  std::string text;
+  for (const TunableRow& row : tunable_rows()) {
+    const auto found = swarm.tunables.find(row.name);
+    if (found == swarm.tunables.end()) continue;
+    text += fmt::format("{}{} ", text.empty() ? "\ntunables: " : ", ", row.name);
+    text += row.is_duration ? fmt::format("{} ms", static_cast<double>(found->second) / 1e6)
+                            : std::to_string(found->second);
+  }
+  return text;
+}
 
 }  // namespace
 
@@ -142,7 +155,8 @@ std::string describe(const Swarm& swarm) {
           (swarm.hrana_clients ? "\nHrana clients: on" : "") +
           (swarm.concurrent_transactions ? "\nconcurrent transactions: on" : "") +
           (swarm.switches_transaction_mode ? "\ntransaction mode: switched during the run" : "") +
-          (swarm.node.versions.max == wire::kFirstVersion ? "\ncluster version: 1" : ""));
+          (swarm.node.versions.max == wire::kFirstVersion ? "\ncluster version: 1" : "") +
+          describe_tunables(swarm));
 }
 
 }  // namespace lockstep::sim

@@ -33,6 +33,7 @@
 #include "sim/world/backups.h"
 #include "sim/world/client_link.h"
 #include "sim/world/discovery.h"
+#include "sim/world/instruments/run_instruments.h"
 #include "sim/world/neighbours.h"
 #include "sim/world/swarm.h"
 #include "sim/world/upgrades.h"
@@ -150,6 +151,7 @@ class World final : public MachineHost {
   // Refuses to start for good, because its disk rotted.
   [[nodiscard]] bool is_lost(std::size_t number) const { return lives_[number].lost; }
   [[nodiscard]] const Swarm& swarm() const { return swarm_; }
+  [[nodiscard]] RunInstruments& instruments() { return instruments_; }
   [[nodiscard]] const Rng& rng() const { return rng_; }
   [[nodiscard]] EventQueue& queue() { return queue_; }
   [[nodiscard]] TimePoint now() const { return queue_.now(); }
@@ -288,6 +290,7 @@ class World final : public MachineHost {
   void check_stopped_after_failed_sync(std::size_t machine, std::uint64_t start);
 
   Swarm swarm_;
+  RunInstruments instruments_{swarm_};  // Outlives everything that runs the product's code.
   Rng rng_;
   Rng late_frames_;
   Trace trace_;

@@ -10,11 +10,13 @@
 #include <type_traits>
 #include <utility>
 
+#include "base/check.h"
 #include "sim/check/history/printable.h"
 #include "sim/run/replay/operations.h"
 #include "sim/run/replay/setting_conflicts.h"
 #include "sim/run/replay/workloads.h"
 #include "sim/world/availability.h"
+#include "sim/world/instruments/tables.h"
 
 namespace lockstep::sim {
 namespace {
@@ -45,6 +47,7 @@ class Settings {
     add_raft(swarm.node);
     add_database(swarm);
     add_clients(swarm);
+    add_tunables(swarm);
   }
   [[nodiscard]] const std::vector<Setting>& all() const { return all_; }
   [[nodiscard]] const Setting* find(std::string_view name) const {
@@ -253,6 +256,21 @@ class Settings {
     flag("queue/queue_transaction", q.transaction);
     number("queue/queue_bytes", q.bytes_max, 1, kBytesMax);
     number("queue/queue_batch_bytes", q.batch_bytes_max, 1, kBytesMax);
+  }
+
+  // A tunable with its production value reads as -1, which is in no range.
+  void add_tunables(Swarm& s) {
+    for (const TunableRow& row : tunable_rows()) {
+      CHECK(find(row.name) == nullptr);
+      add(
+          row.name, row.min, row.max,
+          [&s, &row] {
+            const auto found = s.tunables.find(row.name);
+            return found == s.tunables.end() ? -1 : found->second;
+          },
+          [&s, &row](std::int64_t value) { s.tunables[std::string(row.name)] = value; });
+      all_.back().is_duration = row.is_duration;
+    }
   }
 
   std::vector<Setting> all_;

@@ -6,6 +6,8 @@
 #include <array>
 #include <string_view>
 
+#include "sim/world/instruments/tables.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -58,6 +60,8 @@ void Coverage::add(const Coverage& other) {
   add_each(signs, other.signs);
   add_each(refusals, other.refusals);
   add_each(judged, other.judged);
+  add_each(instruments.tunables, other.instruments.tunables);
+  add_each(instruments.defences, other.instruments.defences);
 }
 
 std::string Coverage::describe() const {
@@ -71,7 +75,15 @@ std::string Coverage::describe() const {
   for (std::size_t i = 0; i < kRefusals; ++i) rare.add(refusals[i], kRefusalNames[i]);
   Columns rules;
   for (std::size_t i = 0; i < kRuleCount; ++i) rules.add(judged[i], kRules[i]);
+  Columns tunables;
+  for (std::size_t i = 0; i < instruments.tunables.size(); ++i)
+    tunables.add(instruments.tunables[i], tunable_rows()[i].name);
+  Columns defences;
+  for (std::size_t i = 0; i < instruments.defences.size(); ++i)
+    defences.add(instruments.defences[i], defence_rows()[i].name);
   return text + "coverage probes (times reached):\n" + rare.text() +
+         "tunables (seeds that used a varied value):\n" + tunables.text() +
+         "defensive branches (seeds that took them):\n" + defences.text() +
          "invariants (times checked, not times violated):\n" + rules.text();
 }
 
@@ -87,6 +99,20 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
   for (std::size_t i = 0; i < kRuleCount; ++i)
     if (judged[i] == 0 && std::ranges::count(kRulesOfOtherModes, i, &Rule::number) == 0)
       names.push_back("invariant: " + std::string(kRules[i]));
+  for (std::size_t i = 0; i < instruments.tunables.size(); ++i)
+    if (instruments.tunables[i] == 0)
+      names.push_back("tunable: " + std::string(tunable_rows()[i].name));
+  for (std::size_t i = 0; i < instruments.defences.size(); ++i)
+    if (instruments.defences[i] == 0)
+      names.push_back("defensive branch: " + std::string(defence_rows()[i].name));
+  return names;
+}
+
+std::vector<std::string> Coverage::rare_defences(std::uint64_t seeds) const {
+  std::vector<std::string> names;
+  for (std::size_t i = 0; i < instruments.defences.size(); ++i)
+    if (const std::uint64_t count = instruments.defences[i]; count * 100 < seeds)
+      names.push_back(fmt::format("{} ({})", defence_rows()[i].name, count));
   return names;
 }
 
@@ -99,6 +125,8 @@ void encode(const Coverage& coverage, Encoder& out) {
   for (const std::uint64_t count : coverage.signs) out.u64(count);
   for (const std::uint64_t count : coverage.refusals) out.u64(count);
   for (const std::uint64_t count : coverage.judged) out.u64(count);
+  for (const std::uint64_t count : coverage.instruments.tunables) out.u64(count);
+  for (const std::uint64_t count : coverage.instruments.defences) out.u64(count);
 }
 
 Coverage decode_coverage(Decoder& in) {
@@ -111,6 +139,8 @@ Coverage decode_coverage(Decoder& in) {
   for (std::uint64_t& count : coverage.signs) count = in.u64();
   for (std::uint64_t& count : coverage.refusals) count = in.u64();
   for (std::uint64_t& count : coverage.judged) count = in.u64();
+  for (std::uint64_t& count : coverage.instruments.tunables) count = in.u64();
+  for (std::uint64_t& count : coverage.instruments.defences) count = in.u64();
   return coverage;
 }
 

@@ -10,6 +10,7 @@
 #include "sim/machine/disk/disk.h"
 #include "sim/machine/signs.h"
 #include "sim/run/seed/fault_tally.h"
+#include "sim/world/instruments/run_instruments.h"
 
 namespace lockstep::sim {
 
@@ -18,6 +19,7 @@ struct Coverage {
   Signs signs{};
   Refusals refusals{};  // of all disks
   Judged judged{};
+  InstrumentCounts instruments;
 
   void add(const Coverage& other);
   // A table with a line for each.
@@ -25,6 +27,8 @@ struct Coverage {
   // Names of what never had an effect, or was never judged, though so many seeds should have seen
   // it.
   [[nodiscard]] std::vector<std::string> missing(std::uint64_t seeds) const;
+  // "NAME (N)" for each defensive branch that fewer than 1 in 100 of so many seeds took.
+  [[nodiscard]] std::vector<std::string> rare_defences(std::uint64_t seeds) const;
 };
 
 void encode(const Coverage& coverage, Encoder& out);

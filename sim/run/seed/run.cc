@@ -195,6 +195,7 @@ void complete_report(World& world, SeedReport& report) {
   report.events = world.queue().events_run();
   report.leaders = world.raft_oracle().leaders().size();
   report.coverage.signs = world.trace().signs();
+  report.coverage.instruments = world.instruments().counts();
   report.coverage.judged = world.violations().judged();
   report.entries = world.raft_oracle().committed().size();
   for (std::size_t i = 0; i < world.size(); ++i)

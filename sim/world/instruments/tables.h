@@ -1,0 +1,50 @@
+// The definitions of the tunables and the defensive branches that src/base/instruments.h lets the
+// product name. The rows are in the .inc files of this folder, which only tables.cc includes.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+#include <string_view>
+
+#include "base/instruments.h"
+#include "base/rng.h"
+#include "base/time.h"
+
+namespace lockstep::sim {
+
+struct Swarm;
+
+// A seed that varies the tunable draws it from [min, max], evenly over the orders of magnitude.
+struct TunableRow {
+  using Condition = bool (*)(const Swarm&);
+
+  TunableRow(std::string_view setting, std::int64_t low, std::int64_t high,
+             Condition condition = nullptr)
+      : name(setting), min(low), max(high), applies(condition) {}
+  TunableRow(std::string_view setting, Duration low, Duration high, Condition condition = nullptr)
+      : name(setting), min(low.count()), max(high.count()), is_duration(true), applies(condition) {}
+
+  std::string_view name;  // As in the product's Tunable. It is also the setting of a plan.
+  std::int64_t min;
+  std::int64_t max;
+  bool is_duration = false;
+  Condition applies;  // If set, only the seeds for which it holds vary the tunable.
+};
+
+struct DefenceRow {
+  std::string_view name;   // As in LOCKSTEP_DEFENCE.
+  std::string_view story;  // The situation, and what the branch prevents.
+};
+
+std::span<const TunableRow> tunable_rows();
+std::span<const DefenceRow> defence_rows();
+// The position of a name in its table. A name that the table lacks fails a CHECK.
+std::size_t tunable_number(const InstrumentName& name);
+std::size_t defence_number(const InstrumentName& name);
+
+// Sets Swarm::tunables. Two seeds in five keep every production value. Each tunable has its own
+// generator, so a new row does not change the values of the others.
+void draw_tunables(const Rng& rng, Swarm& swarm);
+
+}  // namespace lockstep::sim

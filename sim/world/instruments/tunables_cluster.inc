@@ -1,0 +1,1 @@
+// The tunables of Raft, membership, reads and the life cycle. See TunableRow in tables.h.

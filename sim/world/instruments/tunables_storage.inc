@@ -1,0 +1,1 @@
+// The tunables of the log, the database, snapshots and repairs. See TunableRow in tables.h.

@@ -1,0 +1,1 @@
+// The tunables of writes, streams, the queue and idempotency keys. See TunableRow in tables.h.
