@@ -249,7 +249,7 @@ std::function<void()> SimArchive::watch_stop(const Machine& machine) {
   if (!machine.running() || !target(machine.number()).status.active) return [] {};
   return [this, &machine, began = world_.now(), began_here = machine.clock().now(),
           term = machine.node().core().term(), applied = machine.node().applied()] {
-    const bool had_time = machine.clock().now() - began_here < node::kArchiveDrainLimit;
+    const bool had_time = machine.clock().now() - began_here < node::kArchiveDrainTimeout();
     if (target(machine.number()).status.active && machine.node().core().term() == term &&
         had_time && bucket_->store.last_fault() + seconds(1) < began)
       bucket_->writers.drained(world_.now(), machine, applied);

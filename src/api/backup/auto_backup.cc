@@ -13,22 +13,25 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "sql/result_stream.h"
 #include "wire/command.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kBackupPollInterval = milliseconds(100);
+constexpr Tunable<Duration> kBackupPollInterval{"backup_poll_interval", milliseconds(100)};
 // The delay lets the first writes of a new cluster share one upload.
-constexpr Duration kFirstCheckDelay = seconds(1);
-constexpr Duration kBackupRetryMin = seconds(1);
-constexpr Duration kBackupRetryMax = std::chrono::minutes(5);
+constexpr Tunable<Duration> kFirstCheckDelay{"backup_first_check_delay", seconds(1)};
+constexpr Tunable<Duration> kBackupRetryMin{"backup_retry_min", seconds(1)};
+constexpr Tunable<Duration> kBackupRetryMax{"backup_retry_max", std::chrono::minutes(5)};
 // The leader searches the backups for their keys after this many intervals, or after an hour.
-constexpr int kKeySearchIntervals = 10;
-constexpr Duration kKeySearchPeriodMax = std::chrono::hours(1);
-constexpr Duration kKeySearchRetry = seconds(10);
-constexpr Duration kKeySearchAfterRotation = seconds(10);
+constexpr Tunable<int> kKeySearchIntervals{"backup_key_search_intervals", 10};
+constexpr Tunable<Duration> kKeySearchPeriodMax{"backup_key_search_period_max",
+                                                std::chrono::hours(1)};
+constexpr Tunable<Duration> kKeySearchRetry{"backup_key_search_retry", seconds(10)};
+constexpr Tunable<Duration> kKeySearchAfterRotation{"backup_key_search_after_rotation",
+                                                    seconds(10)};
 // Listings find only the names of this century.
 constexpr WallTime kLastTimestamp{4'102'444'799'000};
 
@@ -111,7 +114,7 @@ void AutoBackup::tick() {
   } else if (!leadership_ || leadership_->term != core.term()) {
     const Duration delay = LOCKSTEP_BUG(backup_interval_restarts)
                                ? options_.interval
-                               : std::min(options_.interval, kFirstCheckDelay);
+                               : std::min(options_.interval, kFirstCheckDelay());
     leadership_ = Leadership{.term = core.term(), .due = now + delay, .covered_at = now};
   }
   if (leadership_ && leadership_->stored == database_state()) leadership_->covered_at = now;
@@ -120,16 +123,19 @@ void AutoBackup::tick() {
     watch_attempt();
   else if (leadership_ && now >= leadership_->due)
     check();
-  TimePoint next = now + std::min(options_.interval, kBackupPollInterval);
+  TimePoint next = now + std::min(options_.interval, kBackupPollInterval());
   if (leadership_ && leadership_->due > now) next = std::min(next, leadership_->due);
   env_.turns.at(next, attached_->guard([this] { tick(); }));
 }
 
 void AutoBackup::watch_attempt() {
   // The upload could end after the next leader's, and replace a newer backup.
-  if (!leadership_ && node_->core().leader()) attempt_->progress->cancel();
+  if (!leadership_ && node_->core().leader()) {
+    if (attempt_->copy_bytes > 0) LOCKSTEP_DEFENCE(backup_upload_cancelled);
+    attempt_->progress->cancel();
+  }
   const TimePoint now = env_.clock.now();
-  if (attempt_->copy_bytes == 0 || now - attempt_->logged_at < kProgressLogInterval) return;
+  if (attempt_->copy_bytes == 0 || now - attempt_->logged_at < kProgressLogInterval()) return;
   attempt_->logged_at = now;
   const std::uint64_t sent = attempt_->progress->state().done;
   env_.log.write(LogLevel::info, "backup",
@@ -149,7 +155,7 @@ void AutoBackup::watch_keys() {
     // stored backup lacks the new key, and another leader may have uploaded with it already.
     leadership_->keys.used.insert(previous);
     leadership_->key_search_due =
-        std::min(leadership_->key_search_due, now + kKeySearchAfterRotation);
+        std::min(leadership_->key_search_due, now + kKeySearchAfterRotation());
   }
   const bool has_keys = key_watch_.is_encrypted() || !leadership_->keys.used.empty();
   if (has_keys && leadership_->has_compared && !is_searching_keys_ &&
@@ -161,14 +167,14 @@ void AutoBackup::search_keys() {
   CHECK(leadership_ && !is_searching_keys_);
   is_searching_keys_ = true;
   leadership_->key_search_due =
-      env_.clock.now() + std::min(kKeySearchIntervals * options_.interval, kKeySearchPeriodMax);
+      env_.clock.now() + std::min(kKeySearchIntervals() * options_.interval, kKeySearchPeriodMax());
   const auto found = [this, term = leadership_->term](Result<BackupKeys> keys) {
     is_searching_keys_ = false;
     if (!leadership_ || leadership_->term != term) return;
     // The checks report a store that fails.
     if (!keys) {
       leadership_->key_search_due =
-          std::min(leadership_->key_search_due, env_.clock.now() + kKeySearchRetry);
+          std::min(leadership_->key_search_due, env_.clock.now() + kKeySearchRetry());
       return;
     }
     leadership_->keys = {.used = std::move(keys->used), .is_complete = keys->is_complete};
@@ -247,8 +253,10 @@ void AutoBackup::check() {
     const Result<StoredBackup>& found = seen.found;
     const bool is_foreign = found ? found->label.cluster != plan.label.cluster
                                   : found.error().code == Errc::refused && plan.is_upload_only;
-    if (plan.restore_failed && is_foreign)
+    if (plan.restore_failed && is_foreign) {
+      LOCKSTEP_DEFENCE(backup_diverted_after_failed_restore);
       return Survey{.found = examine_backup(store, plan.cluster_key), .is_diverted = true};
+    }
     // A cluster that shares a name without timestamps uploads after it has recorded this one.
     if (found && (!is_undisputed || is_foreign || has_timestamps)) {
       TRY_ASSIGN(seen.objection, find_objection(store, name, plan.label.cluster));
@@ -264,7 +272,10 @@ void AutoBackup::check() {
         return attempt_.reset();
       if (!has_schema) return give_up(has_schema.error());
       // A new, empty cluster must not replace the backup of the cluster that was lost.
-      if (!*has_schema) return succeed(counts_.skipped, database_state());
+      if (!*has_schema) {
+        if (seen->found) LOCKSTEP_DEFENCE(backup_of_empty_database_skipped);
+        return succeed(counts_.skipped, database_state());
+      }
       compare(*seen);
     }));
   }));
@@ -405,7 +416,7 @@ void AutoBackup::uploaded(const UploadOutcome& outcome) {
   const bool is_diverted = outcome.key == plan.cluster_key;
   const std::string& key = is_diverted ? outcome.key : options_.key;
   const bool is_news = std::exchange(last_key_, key) != key;
-  if (is_news || counts_.consecutive_failures > 0 || last_duration_ >= kProgressLogInterval)
+  if (is_news || counts_.consecutive_failures > 0 || last_duration_ >= kProgressLogInterval())
     env_.log.write(LogLevel::info, "backup",
                    fmt::format("uploaded a backup of {} bytes to {}", outcome.bytes,
                                store_.describe(outcome.key)));
@@ -446,8 +457,8 @@ void AutoBackup::give_up(const Error& error) {
   const bool is_current = is_attempt_current();
   const TimePoint now = env_.clock.now();
   const Duration backoff =
-      std::min(kBackupRetryMin * (1 << std::min<std::uint64_t>(counts_.consecutive_failures, 16)),
-               kBackupRetryMax);
+      std::min(kBackupRetryMin() * (1 << std::min<std::uint64_t>(counts_.consecutive_failures, 16)),
+               kBackupRetryMax());
   // A long attempt is followed by a pause of the same length.
   const Duration delay = std::min(options_.interval, std::max(backoff, now - attempt_->began));
   attempt_.reset();

@@ -11,12 +11,16 @@
 #include "api/text/go_time.h"
 #include "base/duration.h"
 
+#include "base/instruments.h"
+
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kUploadAllowanceMin = std::chrono::minutes(1);
+constexpr Tunable<Duration> kUploadAllowanceMin{"backup_upload_allowance_min",
+                                                std::chrono::minutes(1)};
 // The warning about a replaced backup stays this long beyond one interval.
-constexpr Duration kReplacedWarningSpan = std::chrono::hours(1);
+constexpr Tunable<Duration> kReplacedWarningSpan{"backup_replaced_warning_span",
+                                                 std::chrono::hours(1)};
 
 std::string backup_time_text(WallTime time) {
   return format_rfc3339(time.unix_ms / 1000,
@@ -64,7 +68,7 @@ void AutoBackup::report_replaced(const BackupLabel& by) {
 }
 
 Duration AutoBackup::allowance() const {
-  return std::max(kUploadAllowanceMin, 2 * last_duration_);
+  return std::max(kUploadAllowanceMin(), 2 * last_duration_);
 }
 
 std::string AutoBackup::target_warning() const {
@@ -77,7 +81,7 @@ std::string AutoBackup::target_warning() const {
         "backups go to {}. If you need the old data, load that backup. Then move it away, and the "
         "backups return to the configured name",
         name, own_name);
-  if (replaced_by_ && env_.clock.now() - replaced_at_ < kReplacedWarningSpan + options_.interval)
+  if (replaced_by_ && env_.clock.now() - replaced_at_ < kReplacedWarningSpan() + options_.interval)
     return fmt::format(
         "this cluster's backup {} was replaced by {}. This cluster uploads again whenever it finds "
         "that. Give each cluster a name of its own",

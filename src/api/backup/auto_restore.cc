@@ -13,6 +13,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/archive/target.h"
 #include "node/common/lineage.h"
 #include "storage/meta/at_rest.h"
@@ -22,10 +23,11 @@ namespace lockstep::api {
 namespace {
 
 constexpr std::string_view kRestoreMarker = "restore-pending";
-constexpr Duration kRestorePollInterval = milliseconds(100);
-constexpr Duration kDownloadStallTimeout = seconds(30);
+constexpr Tunable<Duration> kRestorePollInterval{"restore_poll_interval", milliseconds(100)};
+constexpr Tunable<std::uint32_t> kRestoreChunkBytes{"restore_chunk_bytes", wire::kStagedPieceMax};
+constexpr Tunable<Duration> kDownloadStallTimeout{"restore_stall_timeout", seconds(30)};
 // A target that does not accept the lineage record delays a recovery by at most this long.
-constexpr Duration kLineageRecordTimeout = seconds(10);
+constexpr Tunable<Duration> kLineageRecordTimeout{"restore_lineage_timeout", seconds(10)};
 
 std::string download_progress_text(const TransferProgress::State& state) {
   if (state.phase.empty()) return fmt::format("{} MiB so far", state.done >> 20U);
@@ -46,7 +48,7 @@ struct AutoRestore::Load {
   Result<std::string> command = {};
 
   Result<std::string> next_step(const FetchedBackup& backup) {
-    TRY_ASSIGN(const std::string piece, backup.read(offset, wire::kStagedPieceMax));
+    TRY_ASSIGN(const std::string piece, backup.read(offset, kRestoreChunkBytes()));
     is_last_step = piece.empty();
     if (is_last_step)
       return wire::encode_staged(wire::StagedFile{.load = name, .bytes = offset, .hash = hash});
@@ -123,7 +125,7 @@ void AutoRestore::look() {
 }
 
 void AutoRestore::look_later() {
-  env_.turns.at(env_.clock.now() + kRestorePollInterval, attached_->guard([this] { look(); }));
+  env_.turns.at(env_.clock.now() + kRestorePollInterval(), attached_->guard([this] { look(); }));
 }
 
 void AutoRestore::start_download() {
@@ -158,16 +160,16 @@ void AutoRestore::watch_download() {
                                         to_string(*options_.timeout))));
   // An archive reports its progress only between objects, and the store ends a stalled request.
   if (!options_.timeout && state.phase.empty() &&
-      now - download.advanced_at >= kDownloadStallTimeout)
+      now - download.advanced_at >= kDownloadStallTimeout())
     return downloaded(fail(
-        Errc::timeout, "the download made no progress for " + to_string(kDownloadStallTimeout)));
-  if (now - download.logged_at >= kProgressLogInterval) {
+        Errc::timeout, "the download made no progress for " + to_string(kDownloadStallTimeout())));
+  if (now - download.logged_at >= kProgressLogInterval()) {
     download.logged_at = now;
     env_.log.write(LogLevel::info, "restore",
                    fmt::format("downloading {}: {}", store_.describe(options_.key),
                                download_progress_text(state)));
   }
-  env_.turns.at(now + kRestorePollInterval, download.running.guard([this] { watch_download(); }));
+  env_.turns.at(now + kRestorePollInterval(), download.running.guard([this] { watch_download(); }));
 }
 
 void AutoRestore::downloaded(Result<FetchedBackup> fetched) {
@@ -237,7 +239,7 @@ bool AutoRestore::write_record(std::shared_ptr<Record>& record, env::StoreWorker
   const TimePoint now = env_.clock.now();
   if (!record || record->cluster != cluster)
     record = std::make_shared<Record>(
-        Record{.cluster = cluster, .deadline = now + kLineageRecordTimeout});
+        Record{.cluster = cluster, .deadline = now + kLineageRecordTimeout()});
   if (record->is_done) return true;
   if (now >= record->deadline) {
     env_.log.write(
@@ -289,12 +291,15 @@ void AutoRestore::write_step(const std::shared_ptr<Load>& load) {
   CHECK(!gate_->has_ended() && fetched_ && *fetched_);
   if (!load->command) return stop_start(load->command.error().text);
   // The database is known to be empty only in the term in which it was read.
-  if (node_->core().term() != load->term) return look_later();
+  if (node_->core().term() != load->term) {
+    LOCKSTEP_DEFENCE(restore_fenced_by_term);
+    return look_later();
+  }
   const std::uint64_t bytes = (*fetched_)->bytes;
   if (load->is_last_step) {
     env_.log.write(LogLevel::info, "restore",
                    fmt::format("checking and replicating the backup's {} bytes", bytes));
-  } else if (env_.clock.now() - load->logged_at >= kProgressLogInterval) {
+  } else if (env_.clock.now() - load->logged_at >= kProgressLogInterval()) {
     load->logged_at = env_.clock.now();
     env_.log.write(
         LogLevel::info, "restore",

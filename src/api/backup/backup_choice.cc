@@ -11,12 +11,13 @@
 
 #include "api/backup/backup_upload.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
 // The choice examines the backups whose names lie in the future, and this many before them.
-constexpr std::size_t kEarlierBackupsExamined = 16;
+constexpr Tunable<std::size_t> kEarlierBackupsExamined{"restore_earlier_backups_examined", 16};
 // A listing may lack objects, so the choice takes the union of this many.
 constexpr int kChoiceListings = 2;
 
@@ -48,7 +49,7 @@ Result<std::string> compare_labels(env::ObjectStore& store, const std::set<std::
   const bool was_clock_ahead = is_name_ahead(best.key, now);
   std::size_t earlier = 0;
   for (const std::string& key : names | std::views::reverse | std::views::drop(1)) {
-    if (!is_name_ahead(key, now) && ++earlier > kEarlierBackupsExamined) break;
+    if (!is_name_ahead(key, now) && ++earlier > kEarlierBackupsExamined()) break;
     TRY(progress.advance(0));
     TRY_ASSIGN(std::optional<StoredBackup> other, examine_listed(store, key));
     if (!other) continue;

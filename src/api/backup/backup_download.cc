@@ -10,6 +10,7 @@
 #include "api/backup/backup_names.h"
 #include "api/backup/backup_rivals.h"
 #include "api/text/gzip.h"
+#include "base/instruments.h"
 #include "node/recovery/archive_restore.h"
 #include "sql/backup/origin.h"
 
@@ -19,7 +20,8 @@ namespace {
 constexpr std::string_view kBackupGzipMagic = "\x1f\x8b\x08";
 constexpr std::string_view kBackupSqliteMagic{"SQLite format 3\0", 16};
 constexpr std::size_t kBackupHeaderBytes = 100;
-constexpr std::size_t kInflatedPieceBytes = std::size_t{256} << 10U;
+constexpr Tunable<std::size_t> kInflatedPieceBytes{"restore_inflate_chunk_bytes",
+                                                   std::size_t{256} << 10U};
 constexpr std::string_view kRebuiltFile = "tmp.restore";
 
 template <class Value>
@@ -42,7 +44,7 @@ Result<FetchedBackup> download_object(env::ObjectStore& store, const std::string
     if (head != kBackupGzipMagic) return spool->append(piece);
     while (true) {
       TRY_ASSIGN(const std::string plain,
-                 recoded(gzip.read(piece, kInflatedPieceBytes), Errc::invalid, Errc::corrupt));
+                 recoded(gzip.read(piece, kInflatedPieceBytes()), Errc::invalid, Errc::corrupt));
       if (plain.empty()) return {};
       TRY(spool->append(plain));
     }

@@ -7,11 +7,12 @@
 
 #include "api/backup/backup_names.h"
 #include "api/json/json_object.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr std::size_t kSampledBackups = 64;
+constexpr Tunable<std::size_t> kSampledBackups{"backup_key_samples", 64};
 // A listing may lack objects, so the search takes the union of this many.
 constexpr int kKeySearchListings = 2;
 
@@ -57,7 +58,7 @@ class BackupKeySearch {
 
   Status sample_series() {
     if (series_.empty()) return {};
-    const std::size_t step = (series_.size() + kSampledBackups - 1) / kSampledBackups;
+    const std::size_t step = (series_.size() + kSampledBackups() - 1) / kSampledBackups();
     TRY_ASSIGN(std::string low_id, examine(series_.front()));
     for (std::size_t low = 0; low + 1 < series_.size(); low += step) {
       const std::size_t high = std::min(low + step, series_.size() - 1);

@@ -9,11 +9,13 @@
 #include "api/backup/backup_rivals.h"
 #include "api/text/gzip.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr std::size_t kUploadPieceBytes = std::size_t{256} << 10U;
+constexpr Tunable<std::size_t> kUploadPieceBytes{"backup_upload_chunk_bytes",
+                                                 std::size_t{256} << 10U};
 
 template <class Value>
 bool failed_with(const Result<Value>& result, Errc code) {
@@ -79,8 +81,10 @@ class BackupUpload {
 
   Status displace(const StoredBackup& found) {
     const bool is_of_cluster = found.label.cluster == plan_.label.cluster;
-    if (is_of_cluster && found.label != plan_.seen && found.label.term > plan_.label.term)
+    if (is_of_cluster && found.label != plan_.seen && found.label.term > plan_.label.term) {
+      LOCKSTEP_DEFENCE(backup_of_later_leader_spared);
       return fail(Errc::not_leader, "a later leader has uploaded a backup");
+    }
     if (!is_of_cluster && plan_.restore_failed && plan_.key != plan_.cluster_key) return appeared();
     if (LOCKSTEP_BUG(foreign_backup_replaced)) return {};
     outcome_.displaced = found.label;
@@ -136,6 +140,7 @@ class BackupUpload {
     }
     TRY(store_.copy(found.key, name, {.label = found.info.label, .only_if_absent = !earlier},
                     scratch_));
+    LOCKSTEP_DEFENCE(backup_kept_before_replacement);
     return name;
   }
 
@@ -150,7 +155,7 @@ class BackupUpload {
       const std::uint64_t start = offset;
       piece.clear();
       while (piece.empty() && offset < copy_.size()) {
-        TRY_ASSIGN(std::string plain, copy_.read(offset, kUploadPieceBytes));
+        TRY_ASSIGN(std::string plain, copy_.read(offset, kUploadPieceBytes()));
         offset += plain.size();
         if (plan_.compress) {
           gzip.append(piece, plain);

@@ -14,14 +14,17 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kMaintenancePollInterval = milliseconds(100);
-constexpr Duration kFollowerSkipsAfter = std::chrono::minutes(1);
+constexpr Tunable<Duration> kMaintenancePollInterval{"maintenance_poll_interval",
+                                                     milliseconds(100)};
+constexpr Tunable<Duration> kFollowerSkipsAfter{"maintenance_follower_skips_after",
+                                                std::chrono::minutes(1)};
 // A node that runs for a shorter time leaves no file.
-constexpr Duration kFirstSaveDelay = seconds(10);
+constexpr Tunable<Duration> kFirstSaveDelay{"maintenance_first_save_delay", seconds(10)};
 
 std::optional<WallTime> read_due_time(env::Disk& disk, const std::string& name) {
   const auto file = disk.open(name, env::OpenMode::existing);
@@ -54,7 +57,7 @@ void PeriodicStatement::resume(std::optional<WallTime> saved) {
   if (saved && *saved > WallTime{} && *saved <= latest && !LOCKSTEP_BUG(maintenance_starved))
     runs_.next = *saved;
   else
-    env_.turns.at(env_.clock.now() + std::min(kFirstSaveDelay, options_.interval / 8),
+    env_.turns.at(env_.clock.now() + std::min(kFirstSaveDelay(), options_.interval / 8),
                   attached_->guard([this] { save(); }));
   wait_until_due();
 }
@@ -74,9 +77,9 @@ void PeriodicStatement::poll() {
     following_.reset();
   else if (!following_ || following_->first != core.term())
     following_ = {core.term(), now};
-  else if (now - following_->second >= std::min(kFollowerSkipsAfter, options_.interval / 4))
+  else if (now - following_->second >= std::min(kFollowerSkipsAfter(), options_.interval / 4))
     return advance();
-  env_.turns.at(now + kMaintenancePollInterval, attached_->guard([this] { poll(); }));
+  env_.turns.at(now + kMaintenancePollInterval(), attached_->guard([this] { poll(); }));
 }
 
 void PeriodicStatement::run() {

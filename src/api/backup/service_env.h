@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/instruments.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "env/clock.h"
@@ -58,6 +59,7 @@ class TransferProgress {
 };
 
 // A long transfer or load logs its progress this often.
-inline constexpr Duration kProgressLogInterval = seconds(10);
+inline constexpr Tunable<Duration> kProgressLogInterval{"backup_progress_log_interval",
+                                                        seconds(10)};
 
 }  // namespace lockstep::api

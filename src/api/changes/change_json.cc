@@ -12,14 +12,15 @@
 #include "api/request/aside.h"
 #include "api/text/go_format.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kReadPause = milliseconds(10);
-constexpr std::size_t kRenderedInline = std::size_t{16} << 10U;
+constexpr Tunable<Duration> kReadPause{"feed_read_pause", milliseconds(10)};
+constexpr Tunable<std::size_t> kRenderedInline{"feed_inline_render_bytes", std::size_t{16} << 10U};
 constexpr std::array<std::string_view, 6> kOpNames = {"INSERT", "UPDATE", "DELETE",
                                                       "SCHEMA", "LOAD",   "GAP"};
 
@@ -208,7 +209,7 @@ void read_changes(Context& context, PageRequest request, PageFn done) {
     std::size_t bytes = 0;
     for (const sql::ChangePart& part : page->parts) bytes += part.events.size();
     work_then(
-        context, bytes > kRenderedInline,
+        context, bytes > kRenderedInline(),
         [stored = std::make_shared<sql::ChangePage>(std::move(*page)),
          style = std::move(request.style)] { return rendered(std::move(*stored), style); },
         std::move(done));
@@ -220,11 +221,11 @@ void read_changes(Context& context, PageRequest request, PageFn done) {
 void await_changes(Context& context, LogIndex applied, Duration limit,
                    std::move_only_function<void()> next) {
   context.options.turns->at(
-      context.clock.now() + kReadPause,
+      context.clock.now() + kReadPause(),
       context.life.guard([&context, applied, limit, next = std::move(next)]() mutable {
-        if (limit <= kReadPause) return next();
+        if (limit <= kReadPause()) return next();
         context.node.when_applied(
-            applied.next(), limit - kReadPause,
+            applied.next(), limit - kReadPause(),
             context.life.guard([next = std::move(next)](bool) mutable { next(); }));
       }));
 }

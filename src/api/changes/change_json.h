@@ -8,9 +8,12 @@
 #include <vector>
 
 #include "api/request/context.h"
+#include "base/instruments.h"
 #include "sql/changes/change_query.h"
 
 namespace lockstep::api {
+
+inline constexpr Tunable<std::uint64_t> kChangePageBytes{"feed_page_bytes", 256U << 10U};
 
 struct EventStyle {
   std::vector<std::string> tables = {};  // Empty: all. LOAD and GAP concern every table.
@@ -38,7 +41,7 @@ using PageFn = std::move_only_function<void(Result<sql::ChangePage>)>;
 struct PageRequest {
   sql::ChangeCursor cursor;
   EventStyle style;
-  std::uint64_t bytes = std::uint64_t{256} << 10U;
+  std::uint64_t bytes = kChangePageBytes();
   std::uint64_t applied = 0;
 };
 void read_changes(Context& context, PageRequest request, PageFn done);

@@ -14,16 +14,17 @@
 #include "api/request/replies.h"
 #include "api/text/go_format.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kHeartbeatInterval = seconds(10);
-constexpr Duration kSlowClientPause = milliseconds(20);
+constexpr Tunable<Duration> kHeartbeatInterval{"feed_heartbeat_interval", seconds(10)};
+constexpr Tunable<Duration> kSlowClientPause{"feed_slow_client_pause", milliseconds(20)};
 // A node with -cdc-config waits this long for a new leader to start the change log.
-constexpr Duration kStartPatience = seconds(3);
+constexpr Tunable<Duration> kStartPatience{"feed_start_timeout", seconds(3)};
 // A node that does not know a position tries this long to catch up with the leader.
-constexpr Duration kCatchUpTimeout = seconds(10);
+constexpr Tunable<Duration> kCatchUpTimeout{"feed_catch_up_timeout", seconds(10)};
 constexpr std::size_t kClusterIdDigits = 32;
 constexpr char kClusterIdHeader[] = "X-Lockstep-Cluster-Id";
 
@@ -134,7 +135,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
       return fail_with(503, "this node is shutting down; resume the feed on another node");
     if (!has_begun_ && position_error()) return catch_up();
     if (has_begun_ && !exchange_->responder.outlet()->has_room()) {
-      context_.options.turns->at(context_.clock.now() + kSlowClientPause,
+      context_.options.turns->at(context_.clock.now() + kSlowClientPause(),
                                  context_.life.guard(reading_again()));
       return;
     }
@@ -168,7 +169,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
   // The node may merely lag. After a linearizable read it has applied every index that any node
   // could have served before this request, so only then is a position known to be wrong.
   void catch_up() {
-    const Duration left = exchange_->started + kCatchUpTimeout - context_.clock.now();
+    const Duration left = exchange_->started + kCatchUpTimeout() - context_.clock.now();
     if (left <= Duration{})
       return fail_with(503, fmt::format("this node is at index {} and could not catch up with a "
                                         "leader; try again, or resume the feed on another node",
@@ -220,14 +221,14 @@ class Feed : public std::enable_shared_from_this<Feed> {
     for (const sql::ChangePart& part : page.parts) add_part(part);
     cursor_ = page.next;
     const bool ends = (page.is_last && !request_.follows) || !exchange_->responder.outlet();
-    const bool is_quiet = out_.empty() && context_.clock.now() - sent_at_ >= kHeartbeatInterval;
+    const bool is_quiet = out_.empty() && context_.clock.now() - sent_at_ >= kHeartbeatInterval();
     if (cursor_.entry == 0 && (ends || (has_begun_ && is_quiet))) add_position();
     if (ends || !send()) return finish();
     page.is_last ? await_changes(context_, applied_, kClientCheck, reading_again()) : read();
   }
 
   void wait_for_log() {
-    if (service_ && !has_begun_ && context_.clock.now() - exchange_->started < kStartPatience)
+    if (service_ && !has_begun_ && context_.clock.now() - exchange_->started < kStartPatience())
       return await_changes(context_, applied_, kClientCheck, reading_again());
     if (service_ && !context_.node.core().leader())
       return fail_with(503, "this node has no change log yet, and knows no leader; try again");

@@ -10,20 +10,21 @@
 #include "api/json/json_response.h"
 #include "api/request/aside.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kLeadershipPoll = milliseconds(100);
-constexpr Duration kWarningInterval = seconds(30);
+constexpr Tunable<Duration> kLeadershipPoll{"webhook_leadership_poll", milliseconds(100)};
+constexpr Tunable<Duration> kWarningInterval{"webhook_warning_interval", seconds(30)};
 // rqlite's consumers drop a group whose index they have seen, so a commit is split only beyond this
 // many stored parts. Every leader splits it at the same places.
 constexpr std::uint64_t kPartsPerGroup = 64;
-constexpr std::size_t kBatchBytes = std::size_t{4} << 20U;
+constexpr Tunable<std::size_t> kBatchBytes{"webhook_batch_bytes", std::size_t{4} << 20U};
 // About what a group takes in a body besides its events.
 constexpr std::size_t kGroupOverhead = 64;
 // A lowered size limit doubles after this many accepted batches, as the receiver's may have risen.
-constexpr std::uint64_t kBatchesPerIncrease = 100;
+constexpr Tunable<std::uint64_t> kBatchesPerIncrease{"webhook_batches_per_increase", 100};
 constexpr unsigned kContentTooLarge = 413;
 
 // Whether the receiver has read the body and rejects it, as opposed to being unavailable.
@@ -37,9 +38,9 @@ WebhookSender::WebhookSender(Context& context)
     : context_(context),
       service_(*context.options.changes),
       options_(service_.webhook),
-      batch_bytes_(kBatchBytes) {
+      batch_bytes_(kBatchBytes()) {
   after(options_.high_watermark_interval, &WebhookSender::tick);
-  if (service_.transmit) after(kLeadershipPoll, &WebhookSender::step);
+  if (service_.transmit) after(kLeadershipPoll(), &WebhookSender::step);
 }
 
 void WebhookSender::after(Duration pause, void (WebhookSender::*next)()) {
@@ -105,11 +106,11 @@ void WebhookSender::step() {
   if (std::exchange(term_, term) != term || !context_.leads()) {
     rewind();
     publish_backlog();
-    batch_bytes_ = kBatchBytes;
+    batch_bytes_ = kBatchBytes();
     service_.last_error.clear();
   }
   if (batch_) publish_backlog();
-  if (!context_.leads()) return after(kLeadershipPoll, &WebhookSender::step);
+  if (!context_.leads()) return after(kLeadershipPoll(), &WebhookSender::step);
   if (batch_) return transmit();
   if (is_batch_full()) return send_batch();
   PageRequest request{.cursor = cursor_.value_or(sql::ChangeCursor{}),
@@ -243,8 +244,8 @@ void WebhookSender::accept(std::uint64_t through) {
 
 void WebhookSender::sent(const WebhookReply& reply) {
   if (!reply.error.empty()) return failed(reply);
-  if (++service_.batches_sent % kBatchesPerIncrease == 0)
-    batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytes);
+  if (++service_.batches_sent % kBatchesPerIncrease() == 0)
+    batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytes());
   if (!std::exchange(service_.last_error, {}).empty())
     log(LogLevel::info, service_.sink + " accepts changes again");
   finish_batch();
@@ -262,7 +263,7 @@ void WebhookSender::failed(const WebhookReply& reply) {
   }
   const TimePoint now = context_.clock.now();
   if (now >= next_warning_) {
-    next_warning_ = now + kWarningInterval;
+    next_warning_ = now + kWarningInterval();
     log(LogLevel::warning, fmt::format("cannot deliver changes to {} (attempt {}): {}",
                                        service_.sink, batch_->attempts, reply.error));
   }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
@@ -17,7 +18,8 @@ namespace {
 // The label of an encrypted object has this and the ID of its key after the writer's own ID.
 constexpr std::string_view kLabelKeyMark = "-key-";
 // Bounds the memory for the encrypted copy of a piece.
-constexpr std::size_t kEncryptedPieceBytes = std::size_t{256} << 10U;
+constexpr Tunable<std::size_t> kEncryptedPieceBytes{"encryption_chunk_bytes",
+                                                    std::size_t{256} << 10U};
 
 // Removes the mark from a label's ID, and returns the key's ID or "".
 std::string take_key_mark(std::string& id) {
@@ -147,7 +149,7 @@ Status EncryptedStore::put_stream(const std::string& key, const env::ObjectSourc
         TRY_ASSIGN(plain, source());
         has_ended = plain.empty();
       }
-      const std::string_view taken = plain.substr(0, kEncryptedPieceBytes);
+      const std::string_view taken = plain.substr(0, kEncryptedPieceBytes());
       plain.remove_prefix(taken.size());
       TRY(has_ended ? cipher.finish(piece) : cipher.update(taken, piece));
     }

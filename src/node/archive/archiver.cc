@@ -8,6 +8,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/archive/session.h"
 #include "node/archive/standby.h"
 
@@ -17,10 +18,11 @@ namespace {
 // While a node hears from its leader without a break, what it hears is assumed to be at most this
 // many election timeouts old. A deposed leader steps down within the same time.
 constexpr int kStaleTimeouts = 3;
-constexpr Duration kDrainPoll = milliseconds(20);
+constexpr Tunable<Duration> kDrainPoll{"archive_drain_poll", milliseconds(20)};
 // A successor uploads the same entries, but knows their times less exactly.
-constexpr Duration kDrainLimitWithSuccessor = seconds(2);
-constexpr std::uint64_t kDrainFailuresMax = 5;
+constexpr Tunable<Duration> kDrainLimitWithSuccessor{"archive_drain_timeout_with_successor",
+                                                     seconds(2)};
+constexpr Tunable<std::uint64_t> kDrainFailuresMax{"archive_drain_failures_max", 5};
 
 // A slack that reaches back to the year 1970.
 std::uint64_t unknown_slack(WallTime now) {
@@ -33,7 +35,7 @@ Archiver::Archiver(ArchiveParts parts)
     : context_(std::make_unique<ArchiveContext>(std::move(parts))),
       ran_at_(context_->now()),
       ticker_(context_->env, context_->period(), [this] { tick(); }),
-      drain_ticker_(context_->env, kDrainPoll, [this] { continue_drain(); }) {
+      drain_ticker_(context_->env, kDrainPoll(), [this] { continue_drain(); }) {
   context_->changed = [this] {
     publish();
     check_invariants();
@@ -182,9 +184,9 @@ void Archiver::continue_drain() {
   const bool is_behind = context_->is_draining && ((session_ && !session_->has_caught_up()) ||
                                                    (standby_ && !standby_->has_caught_up()));
   const bool has_successor = standby_ && standby_->has_successor();
-  const Duration limit = has_successor ? kDrainLimitWithSuccessor : kArchiveDrainLimit;
+  const Duration limit = has_successor ? kDrainLimitWithSuccessor() : kArchiveDrainTimeout();
   if (is_behind && context_->now() < drain_->began + limit &&
-      status.failures < drain_->failures + kDrainFailuresMax)
+      status.failures < drain_->failures + kDrainFailuresMax())
     return;
   if (is_behind && !has_successor)
     context_->log(LogLevel::warning,

@@ -7,13 +7,14 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
 // Entries are applied between two reads, so a write waits for at most 256 KiB to be read.
-constexpr std::uint32_t kPagesPerRead = 64;
-constexpr Duration kBaseProgressInterval = seconds(10);
+constexpr Tunable<std::uint32_t> kPagesPerRead{"archive_pages_per_read", 64};
+constexpr Tunable<Duration> kBaseProgressInterval{"archive_progress_log_interval", seconds(10)};
 
 }  // namespace
 
@@ -37,7 +38,8 @@ void BaseCopier::tick() {
   if (!part_->empty()) return upload_part();
   // The `base` object comes after the parts and the log that it needs, so it can be restored as
   // soon as it exists.
-  if (shipper_.archived() >= copy_->name.last) upload_state(copy_->name);
+  if (shipper_.archived() >= copy_->name.last) return upload_state(copy_->name);
+  LOCKSTEP_DEFENCE(archive_base_waits_for_log);
 }
 
 Result<std::optional<BaseCopier::Copy>> BaseCopier::find_unfinished(ArchivePlace& place,
@@ -112,7 +114,7 @@ void BaseCopier::read_more() {
   const std::uint32_t wanted = std::min(copy_->state.pages - copy_->pages_read,
                                         context_.target.policy.part_pages - buffered);
   part_->reserve(std::size_t{buffered + wanted} * wire::kPageSize);
-  const std::uint32_t count = std::min(wanted, kPagesPerRead);
+  const std::uint32_t count = std::min(wanted, kPagesPerRead());
   job_.read_pages(copy_->pages_read + 1, count,
                   [this, count](const sql::PageRange& range, std::optional<ArchivedState>) {
                     CHECK(range.bytes.size() == std::size_t{count} * wire::kPageSize);
@@ -135,7 +137,7 @@ void BaseCopier::upload_part() {
       [this](const Status&) {
         ++copy_->name.part;
         part_ = std::make_shared<std::string>();
-        if (context_.now() - reported_at_ >= kBaseProgressInterval) {
+        if (context_.now() - reported_at_ >= kBaseProgressInterval()) {
           reported_at_ = context_.now();
           context_.log(LogLevel::info, fmt::format("archiving a base: {} of {} pages are uploaded",
                                                    copy_->pages_read, copy_->state.pages));

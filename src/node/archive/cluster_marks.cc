@@ -7,12 +7,13 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/common/settings.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr int kMarkReadPeriods = 5;
+constexpr Tunable<int> kMarkReadPeriods{"archive_mark_read_periods", 5};
 constexpr std::size_t kClusterIdLength = 32;
 
 }  // namespace
@@ -79,7 +80,7 @@ void ClusterMarks::read_mark() {
   job_.run([cluster = to_string(context_.cluster()), reads_lineage](
                ArchivePlace& place) { return find_neighbours(place, cluster, reads_lineage); },
            [this](Result<Neighbours> found) {
-             read_due_ = context_.now() + kMarkReadPeriods * context_.period();
+             read_due_ = context_.now() + kMarkReadPeriods() * context_.period();
              if (found->has_read_lineage)
                lineage_due_ = context_.now() + context_.inspection_period();
              const bool is_news = !found->rival.empty() && found->rival != neighbours_.rival;

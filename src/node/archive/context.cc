@@ -3,18 +3,19 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/instruments.h"
 #include "node/common/settings.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr int kInspectionPeriods = 300;
-constexpr int kRetryPeriodsMax = 8;
-constexpr Duration kDrainRetryPause = milliseconds(200);
-constexpr Duration kRepairDelayMin = seconds(5);
-constexpr Duration kRepairDelayMax = std::chrono::hours(1);
+constexpr Tunable<int> kInspectionPeriods{"archive_inspection_periods", 300};
+constexpr Tunable<int> kRetryPeriodsMax{"archive_retry_periods_max", 8};
+constexpr Tunable<Duration> kDrainRetryPause{"archive_drain_retry_pause", milliseconds(200)};
+constexpr Tunable<Duration> kRepairDelayMin{"archive_repair_delay_min", seconds(5)};
+constexpr Tunable<Duration> kRepairDelayMax{"archive_repair_delay_max", std::chrono::hours(1)};
 // Abandoned jobs may still occupy the workers. Beyond this many jobs, no further one starts.
-constexpr std::size_t kStoreJobsMax = 3 * kArchiveWorkers;
+constexpr Tunable<std::size_t> kStoreJobsMax{"archive_store_jobs_max", 3 * kArchiveWorkers};
 
 }  // namespace
 
@@ -23,7 +24,7 @@ Duration ArchiveContext::period() const {
 }
 
 Duration ArchiveContext::inspection_period() const {
-  return std::min(target.policy.retention / 4, kInspectionPeriods * period());
+  return std::min(target.policy.retention / 4, kInspectionPeriods() * period());
 }
 
 bool ArchiveContext::has_peers() const {
@@ -72,7 +73,7 @@ void ArchiveContext::hold_log_after(LogIndex index) {
 bool ArchiveContext::take_repair() {
   if (now() < repair_at) return false;
   if (now() - repair_at > 4 * std::max(repair_delay, inspection_period())) repair_delay = {};
-  repair_delay = std::clamp(2 * repair_delay, kRepairDelayMin, kRepairDelayMax);
+  repair_delay = std::min(std::max(2 * repair_delay, kRepairDelayMin()), kRepairDelayMax());
   repair_at = now() + repair_delay;
   return true;
 }
@@ -104,18 +105,18 @@ void ArchiveJob::read_log(LogIndex first, LogIndex end,
 }
 
 bool ArchiveJob::is_ready() const {
-  if (is_busy_ || context_.target.workers.jobs() >= kStoreJobsMax) return false;
+  if (is_busy_ || context_.target.workers.jobs() >= kStoreJobsMax()) return false;
   if (periods_ == 0) return true;
   // Half a period less makes the tick that is due then count.
   const Duration wait = (periods_ * context_.period()) - (context_.period() / 2);
-  return context_.now() >= failed_at_ + (context_.is_draining ? kDrainRetryPause : wait);
+  return context_.now() >= failed_at_ + (context_.is_draining ? kDrainRetryPause() : wait);
 }
 
 void ArchiveJob::note_failure(const Error& error) {
   ++context_.target.status.failures;
   error_ = error.text;
   failed_at_ = context_.now();
-  periods_ = std::clamp(2 * periods_, 1, kRetryPeriodsMax);
+  periods_ = std::clamp(2 * periods_, 1, kRetryPeriodsMax());
 }
 
 void ArchiveJob::forget_failure() {

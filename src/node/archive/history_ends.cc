@@ -4,13 +4,14 @@
 #include <functional>
 #include <utility>
 
+#include "base/instruments.h"
 #include "node/archive/catalog.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kHistoryEndsMax = 8;
-constexpr int kDamagedTailsMax = 8;
+constexpr Tunable<std::size_t> kHistoryEndsMax{"archive_history_ends_max", 8};
+constexpr Tunable<int> kDamagedTailsMax{"archive_damaged_tails_max", 8};
 
 void keep_further(std::optional<ObjectName>& best, const std::optional<ObjectName>& other) {
   if (other && (!best || state_index(*other) >= state_index(*best))) best = other;
@@ -38,13 +39,14 @@ Result<std::optional<HistoryEnd>> find_end(ArchivePlace& place, const HistoryQue
   // A base may begin beyond the log that has been uploaded.
   if (log && !base) copy.reset();
   std::optional<HistoryEnd> end;
-  for (int damaged = 0; damaged <= kDamagedTailsMax && (log || copy); ++damaged) {
+  for (int damaged = 0; damaged <= kDamagedTailsMax() && (log || copy); ++damaged) {
     std::optional<ObjectName> tail = copy;
     keep_further(tail, log);
     end = HistoryEnd{.tail = *tail, .base = base};
     if (end->index() < query.compacted || end->index() > query.applied) break;
     TRY_ASSIGN(end->state, place.read_state(*tail));
     if (end->state) break;
+    LOCKSTEP_DEFENCE(archive_damaged_tail_skipped);
     if (tail->kind != ObjectKind::log) {
       copy.reset();
       continue;
@@ -63,7 +65,7 @@ Result<std::vector<HistoryEnd>> find_ends(ArchivePlace& place, const HistoryQuer
     const auto after =
         std::ranges::upper_bound(ends, end->index(), std::greater<>(), &HistoryEnd::index);
     ends.insert(after, std::move(*end));
-    if (ends.size() > kHistoryEndsMax) ends.pop_back();
+    if (ends.size() > kHistoryEndsMax()) ends.pop_back();
   }
   return ends;
 }

@@ -10,15 +10,17 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/archive/catalog.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kRetentionPeriodMax = std::chrono::hours(1);
+constexpr Tunable<Duration> kRetentionPeriodMax{"archive_retention_period_max",
+                                                std::chrono::hours(1)};
 // Listings may be late, so an inspection is repeated after this time before its result counts.
-constexpr Duration kSecondInspectionDelay = seconds(3);
-constexpr Duration kUnlistedErrorAfter = seconds(5);
+constexpr Tunable<Duration> kSecondInspectionDelay{"archive_second_inspection_delay", seconds(3)};
+constexpr Tunable<Duration> kUnlistedErrorAfter{"archive_unlisted_error_after", seconds(5)};
 
 std::int64_t whole_ms(Duration duration) {
   return std::chrono::duration_cast<milliseconds>(duration).count();
@@ -116,7 +118,7 @@ void HistoryKeeper::search_keys_again() {
 }
 
 Duration HistoryKeeper::retention_period() const {
-  return std::min(context_.target.policy.retention / 4, kRetentionPeriodMax);
+  return std::min(context_.target.policy.retention / 4, kRetentionPeriodMax());
 }
 
 bool HistoryKeeper::is_base_due() const {
@@ -147,11 +149,11 @@ void HistoryKeeper::finish_base(ObjectName base) {
 }
 
 bool HistoryKeeper::add_corrupt(CorruptObjects found) {
-  constexpr std::size_t kRememberedMax = 256;
+  constexpr Tunable<std::size_t> kRememberedMax{"archive_corrupt_objects_max", 256};
   const std::size_t known = corrupt_.size();
   corrupt_.merge(found);
   const bool has_grown = corrupt_.size() > known;
-  while (corrupt_.size() > kRememberedMax) corrupt_.erase(corrupt_.begin());
+  while (corrupt_.size() > kRememberedMax()) corrupt_.erase(corrupt_.begin());
   return has_grown;
 }
 
@@ -177,9 +179,10 @@ void HistoryKeeper::inspect() {
 
 void HistoryKeeper::note_damage(const Inspection& found) {
   if (!std::exchange(suspects_damage_, true)) {
-    inspection_due_ = context_.now() + kSecondInspectionDelay;
+    inspection_due_ = context_.now() + kSecondInspectionDelay();
     return;
   }
+  LOCKSTEP_DEFENCE(archive_damage_repaired);
   damage_ = fmt::format("history {} is damaged: {}", shipper_.history(), found.damage);
   context_.log(
       LogLevel::warning,
@@ -213,8 +216,8 @@ void HistoryKeeper::note_listing(const Inspection& found) {
   }
   const Duration waited = context_.now() - *unlisted_since_;
   inspection_due_ =
-      std::min(inspection_due_, context_.now() + std::max(waited, kSecondInspectionDelay));
-  if (waited < kUnlistedErrorAfter) return;
+      std::min(inspection_due_, context_.now() + std::max(waited, kSecondInspectionDelay()));
+  if (waited < kUnlistedErrorAfter()) return;
   ++context_.target.status.failures;
   listing_error_ = fmt::format(
       "listings of {} do not show objects that were written there, so a restore would not find "

@@ -8,12 +8,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kReadBackObjectsMax = 500;
-constexpr std::uint64_t kReadBackBytesMax = 64U << 20U;
-constexpr std::size_t kKeyWitnessLogsMax = 256;
+constexpr Tunable<std::size_t> kReadBackObjectsMax{"archive_read_back_objects", 500};
+constexpr Tunable<std::uint64_t> kReadBackBytesMax{"archive_read_back_bytes", 64U << 20U};
+constexpr Tunable<std::size_t> kKeyWitnessLogsMax{"archive_key_witness_logs", 256};
 
 // Returns the size of the body, or nullopt if the object is damaged.
 Result<std::optional<std::size_t>> read_back(ArchivePlace& place, const ObjectName& name,
@@ -44,10 +46,10 @@ Status read_back_more(ArchivePlace& place, Inspection& inspection,
   ReadBackCursor& cursor = inspection.cursor;
   const ObjectName& base = inspection.base;
   std::vector<ObjectName> due;
-  for (std::size_t i = cursor.parts; i < parts.size() && due.size() < kReadBackObjectsMax; ++i)
+  for (std::size_t i = cursor.parts; i < parts.size() && due.size() < kReadBackObjectsMax(); ++i)
     due.push_back(parts[i]);
   const auto collect = [&](const ObjectName& log) {
-    if (due.size() == kReadBackObjectsMax) return false;
+    if (due.size() == kReadBackObjectsMax()) return false;
     if (log.last > base.first) due.push_back(log);
     return true;
   };
@@ -57,7 +59,7 @@ Status read_back_more(ArchivePlace& place, Inspection& inspection,
   cursor.is_at_end = false;
   std::uint64_t bytes = 0;
   for (const ObjectName& name : due) {
-    if (bytes >= kReadBackBytesMax) return {};
+    if (bytes >= kReadBackBytesMax()) return {};
     TRY_ASSIGN(const auto size, read_back(place, name, inspection.corrupt));
     bytes += size.value_or(0);
     if (name.kind == ObjectKind::log)
@@ -65,7 +67,7 @@ Status read_back_more(ArchivePlace& place, Inspection& inspection,
     else
       ++cursor.parts;
   }
-  cursor.is_at_end = due.size() < kReadBackObjectsMax;
+  cursor.is_at_end = due.size() < kReadBackObjectsMax();
   return {};
 }
 
@@ -99,7 +101,7 @@ Result<std::vector<ObjectName>> list_key_witnesses(ArchivePlace& place,
       witnesses.push_back(log);
     else if (previous->writer != log.writer)
       borders.insert(borders.end(), {*previous, log});
-    while (borders.size() > kKeyWitnessLogsMax) borders.pop_front();
+    while (borders.size() > kKeyWitnessLogsMax()) borders.pop_front();
     previous = log;
     return true;
   }));

@@ -5,11 +5,15 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kEncodedObjectsMax = 2;
+constexpr Tunable<std::size_t> kEncodedObjectsMax{"archive_encoded_objects_max", 2};
+// Readers rely on the limit of the format, so a seed may only lower this.
+constexpr Tunable<std::uint64_t> kEntriesPerObject{"archive_entries_per_object",
+                                                   kLogObjectEntriesMax};
 
 }  // namespace
 
@@ -39,7 +43,7 @@ void LogShipper::ship_through(LogIndex index) {
 
 void LogShipper::advance() {
   if (!encoded_.empty() && upload_.is_ready()) upload_next();
-  if (encoded_.size() < kEncodedObjectsMax && encoded_through_ < goal_ && break_ == Break::none &&
+  if (encoded_.size() < kEncodedObjectsMax() && encoded_through_ < goal_ && break_ == Break::none &&
       encoding_.is_ready())
     encode_next();
 }
@@ -55,8 +59,7 @@ void LogShipper::encode_next() {
     if (encoded_through_ >= goal_) return;
   }
   const LogIndex first = encoded_through_.next();
-  LogIndex end =
-      std::min({goal_.next(), core.durable_index().next(), first + kLogObjectEntriesMax});
+  LogIndex end = std::min({goal_.next(), core.durable_index().next(), first + kEntriesPerObject()});
   if (end <= first) return;
   // The name states one setting and one slack for all entries of the object.
   while (core.membership_index_at(end.prev()) > first) end = core.membership_index_at(end.prev());
@@ -121,7 +124,7 @@ void LogShipper::upload_next() {
 void LogShipper::check_invariants() const {
   // The log keeps every entry that the history lacks.
   CHECK(context_.held == archived_);
-  CHECK(encoded_.size() <= kEncodedObjectsMax);
+  CHECK(encoded_.size() <= kEncodedObjectsMax());
   if (LOCKSTEP_BUG(archive_gap_ignored)) return;
   // The waiting objects continue the history without a hole.
   LogIndex end = archived_;

@@ -6,12 +6,14 @@
 #include <map>
 #include <utility>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 namespace {
 
 // This many keys take one request to a remote store.
-constexpr std::uint64_t kKeysPerSearchStep = 1000;
-constexpr std::uint64_t kSearchStepFactor = 16;
+constexpr Tunable<std::uint64_t> kKeysPerSearchStep{"archive_keys_per_search_step", 1000};
+constexpr Tunable<std::uint64_t> kSearchStepFactor{"archive_search_step_factor", 16};
 
 LogIndex index_before(LogIndex index, std::uint64_t distance) {
   return {index.value - std::min(index.value, distance)};
@@ -136,9 +138,9 @@ Result<std::vector<std::string>> ArchivePlace::most_histories(ClusterId cluster)
   std::uint64_t keys = 0;
   TRY(list(prefix, "", [&](const ObjectName& name) {
     if (found.empty() || found.back() != name.history) found.push_back(name.history);
-    return ++keys < kKeysPerSearchStep;
+    return ++keys < kKeysPerSearchStep();
   }));
-  if (keys < kKeysPerSearchStep) return found;
+  if (keys < kKeysPerSearchStep()) return found;
   for (const char digit : std::string_view("0123456789abcdef")) {
     if (digit <= found.back()[prefix.size()]) continue;
     TRY(list(prefix + digit, "", [&found](const ObjectName& name) {
@@ -159,9 +161,9 @@ Result<std::optional<ObjectName>> ArchivePlace::last_log_near(const std::string&
     TRY(list(fmt::format("{}{:09}", name_prefix(history, ObjectKind::log), last - back), "",
              [&](const ObjectName& name) {
                if (!best || name.last >= best->last) best = name;
-               return ++keys < 2 * kKeysPerSearchStep;
+               return ++keys < 2 * kKeysPerSearchStep();
              }));
-    if (keys == 2 * kKeysPerSearchStep) return std::nullopt;
+    if (keys == 2 * kKeysPerSearchStep()) return std::nullopt;
   }
   return best;
 }
@@ -192,7 +194,7 @@ Result<std::optional<ObjectName>> ArchivePlace::newest(const std::string& histor
 Result<std::optional<ObjectName>> ArchivePlace::last_log(const std::string& history, LogIndex low,
                                                          LogIndex near, LogIndex high) {
   std::optional<ObjectName> best;
-  std::uint64_t step = kKeysPerSearchStep / 2;
+  std::uint64_t step = kKeysPerSearchStep() / 2;
   for (LogIndex from = std::max(low, index_before(near, step)); low < high;) {
     std::uint64_t count = 0;
     LogIndex reached;
@@ -200,16 +202,16 @@ Result<std::optional<ObjectName>> ArchivePlace::last_log(const std::string& hist
       if (name.first >= high) return false;
       if (!best || name.last >= best->last) best = name;
       reached = name.first;
-      return ++count < kKeysPerSearchStep;
+      return ++count < kKeysPerSearchStep();
     }));
-    if (count > 0 && count < kKeysPerSearchStep) break;
+    if (count > 0 && count < kKeysPerSearchStep()) break;
     if (count == 0)
       high = from;
     else
       low = std::max(low.next(), reached.next());
     if (low >= high) break;
-    step = std::min(step * kSearchStepFactor, std::uint64_t{1} << 48U);
-    if (high - low < kKeysPerSearchStep)
+    step = std::min(step * kSearchStepFactor(), std::uint64_t{1} << 48U);
+    if (high - low < kKeysPerSearchStep())
       from = low;
     else if (!best)
       from = std::max(low, index_before(high, step));

@@ -5,14 +5,15 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/archive/inspection.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kDeletionBatch = 1000;
+constexpr Tunable<std::size_t> kDeletionBatch{"archive_deletion_batch", 1000};
 // If this many bases in a row are damaged, the search for an intact one ends.
-constexpr std::size_t kBaseCandidatesMax = 4;
+constexpr Tunable<std::size_t> kBaseCandidatesMax{"archive_base_candidates_max", 4};
 constexpr LogIndex kKeepNothing{UINT64_MAX};
 
 struct HistoryOutline {
@@ -49,7 +50,7 @@ Result<HistoryOutline> outline_history(ArchivePlace& place, const std::string& n
   HistoryOutline outline{.name = name};
   TRY(place.visit(name, ObjectKind::base, {}, [&](const ObjectName& base) {
     if (base.time <= cutoff) outline.old_bases.push_front(base);
-    if (outline.old_bases.size() > kBaseCandidatesMax) outline.old_bases.pop_back();
+    if (outline.old_bases.size() > kBaseCandidatesMax()) outline.old_bases.pop_back();
     return true;
   }));
   return outline;
@@ -102,7 +103,7 @@ Result<std::optional<WallTime>> find_restorable_from(ArchivePlace& place,
       const auto& kept = history.kept_base;
       const bool has_expired = kept && base.first == kept->first && base.time < kept->time;
       if (!has_expired && !corrupt.contains(to_string(base))) bases.push_back(base);
-      return bases.size() < kBaseCandidatesMax;
+      return bases.size() < kBaseCandidatesMax();
     });
   };
   TRY(list_bases_from(history.kept));
@@ -137,7 +138,10 @@ Result<RetentionPlan> plan_retention(ArchivePlace& place, ClusterId cluster,
       TRY_ASSIGN(const auto superseded, superseded_by(place, base, outlines, current, cutoff));
       if (superseded.empty()) break;
       TRY_ASSIGN(const bool is_intact, is_base_intact(place, base, corrupt));
-      if (!is_intact) continue;
+      if (!is_intact) {
+        LOCKSTEP_DEFENCE(archive_damaged_base_expires_nothing);
+        continue;
+      }
       for (HistoryOutline* each : superseded) {
         each->kept = each == &outline ? base.first : kKeepNothing;
         if (each == &outline) each->kept_base = base;
@@ -155,9 +159,9 @@ Result<RetentionPlan> plan_retention(ArchivePlace& place, ClusterId cluster,
 }
 
 Result<std::optional<Expiry>> delete_expired(ArchivePlace& place, Expiry expiry) {
-  TRY_ASSIGN(const auto names, list_expired(place, expiry, kDeletionBatch));
+  TRY_ASSIGN(const auto names, list_expired(place, expiry, kDeletionBatch()));
   for (const ObjectName& name : names) TRY(place.remove(name));
-  if (names.size() < kDeletionBatch) return std::nullopt;
+  if (names.size() < kDeletionBatch()) return std::nullopt;
   expiry.deleted_through = to_string(names.back());
   return expiry;
 }

@@ -8,6 +8,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
@@ -15,11 +16,11 @@ namespace {
 // A leader without a quorum steps down within this many election timeouts.
 constexpr int kDeposedWithin = 3;
 // Listings may be late or incomplete, so a history is given up only after several searches.
-constexpr int kSearchesBeforeGap = 3;
-constexpr Duration kSearchPause = milliseconds(500);
-constexpr Duration kListingPatience = seconds(3);
+constexpr Tunable<int> kSearchesBeforeGap{"archive_searches_before_gap", 3};
+constexpr Tunable<Duration> kSearchPause{"archive_search_pause", milliseconds(500)};
+constexpr Tunable<Duration> kListingPatience{"archive_listing_timeout", seconds(3)};
 // Another node notices within this time that it has to upload entries which this leader lacks.
-constexpr Duration kPeerPatience = seconds(12);
+constexpr Tunable<Duration> kPeerPatience{"archive_peer_upload_timeout", seconds(12)};
 constexpr const char* kOtherDatabase = "it ends with another database than this cluster had";
 
 }  // namespace
@@ -72,7 +73,7 @@ void ArchiveSession::find_history() {
       context_.history_query(wait_ ? HistorySearch::thorough : HistorySearch::quick);
   job_.run([query](ArchivePlace& place) { return find_history_ends(place, query); },
            [this, query](const Result<HistoryEnds>& found) {
-             search_due_ = context_.now() + kSearchPause;
+             search_due_ = context_.now() + kSearchPause();
              if (is_over()) return;
              // Another node has uploaded entries that were applied here during the search.
              const bool is_outdated = std::ranges::any_of(found->ends, [&](const HistoryEnd& end) {
@@ -98,7 +99,7 @@ void ArchiveSession::choose_history(const HistoryEnds& found) {
   const Duration patience =
       found.has_history || !is_first_leader() ? patience_with(furthest) : Duration::zero();
   if (patience > Duration::zero() &&
-      (++wait_->searches < kSearchesBeforeGap || context_.now() < wait_->since + patience))
+      (++wait_->searches < kSearchesBeforeGap() || context_.now() < wait_->since + patience))
     return;
   needs_new_history_ = true;
   if (furthest != nullptr) {
@@ -124,10 +125,11 @@ bool ArchiveSession::is_first_leader() const {
 Duration ArchiveSession::patience_with(const HistoryEnd* end) const {
   const raft::Core& core = context_.consensus.core();
   const bool lacks_entries = end != nullptr && end->index().next() < core.first_index();
-  return lacks_entries && context_.has_peers() ? kPeerPatience : kListingPatience;
+  return lacks_entries && context_.has_peers() ? kPeerPatience() : kListingPatience();
 }
 
 void ArchiveSession::abandon_history(const std::string& history, const std::string& why) {
+  LOCKSTEP_DEFENCE(archive_history_abandoned);
   ++context_.target.status.gaps;
   gap_ = fmt::format("history {} cannot be continued: {}", history, why);
   context_.log(LogLevel::warning,

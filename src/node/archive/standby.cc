@@ -6,18 +6,19 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
 // The first searches of a term come quickly, because a leader that lacks entries is waiting.
-constexpr int kQuickSearches = 4;
-constexpr Duration kQuickSearchPause = seconds(2);
-constexpr int kSearchPeriods = 15;
+constexpr Tunable<int> kQuickSearches{"archive_quick_searches", 4};
+constexpr Tunable<Duration> kQuickSearchPause{"archive_quick_search_pause", seconds(2)};
+constexpr Tunable<int> kSearchPeriods{"archive_search_periods", 15};
 // Later searches take at most this share of the time.
-constexpr int kSearchTimeShare = 20;
+constexpr Tunable<int> kSearchTimeShare{"archive_search_time_share", 20};
 // If the cluster has had no history for this long, there is none that needs the older entries.
-constexpr Duration kNoHistoryPatience = seconds(30);
+constexpr Tunable<Duration> kNoHistoryPatience{"archive_no_history_timeout", seconds(30)};
 
 }  // namespace
 
@@ -40,7 +41,7 @@ LogIndex ArchiveStandby::urgent_through() const {
 
 bool ArchiveStandby::has_caught_up() const {
   if (context_.held >= urgent_through()) return true;
-  return !shipper_ && fruitless_at_ && context_.now() < *fruitless_at_ + kQuickSearchPause;
+  return !shipper_ && fruitless_at_ && context_.now() < *fruitless_at_ + kQuickSearchPause();
 }
 
 void ArchiveStandby::tick() {
@@ -58,7 +59,7 @@ void ArchiveStandby::tick() {
     term_ = term;
     searches_ = 0;
     last_end_.reset();
-    search_due_ = context_.now() + kQuickSearchPause;
+    search_due_ = context_.now() + kQuickSearchPause();
   }
   const bool is_urgent = !has_caught_up();
   if (!is_urgent && !context_.snapshotter.waits_for_archive() &&
@@ -72,10 +73,10 @@ void ArchiveStandby::search() {
   job_.run([query](ArchivePlace& place) { return find_history_ends(place, query); },
            [this, query, began = context_.now()](const Result<HistoryEnds>& found) {
              const TimePoint now = context_.now();
-             const bool is_quick = ++searches_ < kQuickSearches;
-             search_due_ = now + (is_quick ? kQuickSearchPause
-                                           : std::max(kSearchPeriods * context_.period(),
-                                                      kSearchTimeShare * (now - began)));
+             const bool is_quick = ++searches_ < kQuickSearches();
+             search_due_ = now + (is_quick ? kQuickSearchPause()
+                                           : std::max(kSearchPeriods() * context_.period(),
+                                                      kSearchTimeShare() * (now - began)));
              if (query.cluster == context_.cluster()) note(*found, query);
            });
 }
@@ -90,7 +91,7 @@ void ArchiveStandby::note(const HistoryEnds& found, const HistoryQuery& query) {
     if (std::exchange(next_search_, HistorySearch::thorough) != HistorySearch::thorough) return;
     fruitless_at_ = now;
     led_through_ = {};
-    if (found.has_history || (no_history_ && now < no_history_->at + kNoHistoryPatience)) return;
+    if (found.has_history || (no_history_ && now < no_history_->at + kNoHistoryPatience())) return;
     if (no_history_) context_.hold_log_after(no_history_->index);
     no_history_ = Sighting{.at = now, .index = query.applied};
     return;
@@ -105,6 +106,7 @@ void ArchiveStandby::note(const HistoryEnds& found, const HistoryQuery& query) {
                fmt::format("uploading the entries {} to {}, which history {} lacks",
                            end->index().next().value, goal.value, end->tail.history));
   CHECK(!shipper_);
+  LOCKSTEP_DEFENCE(archive_follower_uploads);
   shipper_ = std::make_unique<LogShipper>(context_, end->tail.history, end->index(), *end->state);
   shipper_->ship_through(goal);
 }

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/ids.h"
+#include "base/instruments.h"
 #include "base/time.h"
 #include "env/object_store.h"
 #include "node/common/key_watch.h"
@@ -21,6 +22,9 @@ namespace lockstep::node {
 inline constexpr std::size_t kArchiveWorkers = 5;
 // The longest wait of ArchiveTarget::drain.
 inline constexpr Duration kArchiveDrainLimit = seconds(10);
+// The wait in use. A seed may shorten it.
+inline constexpr Tunable<Duration> kArchiveDrainTimeout{"archive_drain_timeout",
+                                                        kArchiveDrainLimit};
 
 struct ArchivePolicy {
   Duration interval = seconds(1);  // Between uploads of the log.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/backup/dump.h"
 #include "sql/exec/counters.h"
 #include "sql/limits/meter.h"
@@ -15,7 +16,7 @@
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kPieceBytes = 64u << 10;
+constexpr Tunable<std::size_t> kPieceBytes{"backup_stream_chunk_bytes", 64u << 10};
 // In the header of the file: which journal its writers and its readers need.
 constexpr char kRollbackJournal = 1;
 
@@ -38,11 +39,11 @@ BackupEnd write_file(Connection& connection, bool has_rollback_journal, const Pu
       return {.code = code == SQLITE_DONE ? SQLITE_CORRUPT : code, .error = {}};
     const auto* const bytes = static_cast<const char*>(sqlite3_column_blob(statement, 0));
     if (bytes == nullptr) return {.code = SQLITE_NOMEM, .error = {}};
-    piece.reserve(kPieceBytes);
+    piece.reserve(kPieceBytes());
     piece.append(bytes, static_cast<std::size_t>(sqlite3_column_bytes(statement, 0)));
     if (page == 1 && has_rollback_journal)
       piece[kJournalAt] = piece[kJournalAt + 1] = kRollbackJournal;
-    if (piece.size() < kPieceBytes && page < pages) continue;
+    if (piece.size() < kPieceBytes() && page < pages) continue;
     if (!put(std::exchange(piece, {}))) return {.code = SQLITE_INTERRUPT, .error = {}};
   }
   return {};
@@ -81,13 +82,13 @@ BackupEnd write_vacuumed(Connection& connection, const PutPiece& put) {
   if (end.code != SQLITE_OK) return end;
   const KeptFile& copy = connection.vfs().copy();
   for (std::uint64_t at = 0; at < copy.bytes && end.code == SQLITE_OK;) {
-    std::string piece(std::min<std::uint64_t>(kPieceBytes, copy.bytes - at), '\0');
+    std::string piece(std::min<std::uint64_t>(kPieceBytes(), copy.bytes - at), '\0');
     const auto got = copy.file->read(at, piece);
     if (!got || *got != piece.size())
       end.code = SQLITE_IOERR_READ;
     else if (!put(std::move(piece)))
       end.code = SQLITE_INTERRUPT;
-    at += kPieceBytes;
+    at += kPieceBytes();
   }
   connection.vfs().drop_copy();
   return end;

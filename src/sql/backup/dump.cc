@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "sql/backup/dump_queries.h"
 #include "sql/backup/module_table.h"
 #include "sql/util/literals.h"
@@ -18,7 +19,7 @@
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kDumpPieceBytes = 64u << 10;
+constexpr Tunable<std::size_t> kDumpPieceBytes{"dump_chunk_bytes", 64u << 10};
 constexpr std::size_t kColumnsMax = 2000;  // of a table, and of what a query answers
 
 struct Object {
@@ -289,7 +290,7 @@ class Dump {
 
   void write(std::string_view text) {
     text_ += text;
-    if (text_.size() >= kDumpPieceBytes) flush();
+    if (text_.size() >= kDumpPieceBytes()) flush();
   }
   void flush() {
     if (queries_.go_on() && !put_(std::exchange(text_, {}))) queries_.stop();

@@ -8,6 +8,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/exec/own_tables.h"
 #include "sql/util/file_layout.h"
 #include "sql/util/row_values.h"
@@ -19,12 +20,13 @@ constexpr std::uint64_t kCommitBytesMax = std::uint64_t{128} << 20U;
 // What a row takes besides its events.
 constexpr std::int64_t kRowOverhead = 32;
 // A batch removes at most this much more than it adds, so no write waits for a large removal.
-constexpr std::int64_t kRemovalBytesMax = std::int64_t{1} << 20U;
+constexpr Tunable<std::int64_t> kRemovalBytesMax{"change_log_removal_bytes",
+                                                 std::int64_t{1} << 20U};
 // Removal starts at a limit and goes this fraction of it further, so that few batches pay for it.
-constexpr std::int64_t kSlackDivisor = 64;
-constexpr std::int64_t kSlackBytesMax = std::int64_t{64} << 10U;
+constexpr Tunable<std::int64_t> kSlackDivisor{"change_log_slack_divisor", 64};
+constexpr Tunable<std::int64_t> kSlackBytesMax{"change_log_slack_bytes", std::int64_t{64} << 10U};
 // The log takes at most this fraction of the disk quota.
-constexpr std::int64_t kQuotaDivisor = 8;
+constexpr Tunable<std::int64_t> kQuotaDivisor{"change_log_quota_divisor", 8};
 
 std::int64_t stored_size(const std::vector<std::string>& parts) {
   std::int64_t bytes = 0;
@@ -132,7 +134,7 @@ Status ChangeLog::end_log(std::vector<std::string>& warnings) {
   std::int64_t last = 0;
   TRY(scan_.run({}, [&](sqlite3_stmt* row) {
     last = sqlite3_column_int64(row, 3);
-    return sqlite3_column_int64(row, 0) - oldest_->position < kRemovalBytesMax;
+    return sqlite3_column_int64(row, 0) - oldest_->position < kRemovalBytesMax();
   }));
   return remove_.run({last});
 }
@@ -144,8 +146,8 @@ Result<std::int64_t> ChangeLog::capacity(const Commit& commit, std::int64_t addi
   if (commit.pages_max == 0) return wanted;
   constexpr auto kPage = static_cast<std::int64_t>(kPageBytes);
   const std::int64_t quota = std::int64_t{commit.pages_max} * kPage;
-  const std::int64_t share = std::min(wanted, quota / kQuotaDivisor);
-  if (adding <= kSlackBytesMax) return share;
+  const std::int64_t share = std::min(wanted, quota / kQuotaDivisor());
+  if (adding <= kSlackBytesMax()) return share;
   TRY_ASSIGN(const std::string pages, connection_.value_of("PRAGMA main.page_count"));
   TRY_ASSIGN(const std::string free, connection_.value_of("PRAGMA main.freelist_count"));
   const std::int64_t unused = quota - (std::stoll(pages) - std::stoll(free)) * kPage;
@@ -165,11 +167,11 @@ Status ChangeLog::remove_old(WallTime now, std::int64_t bytes_max, std::int64_t 
   const std::int64_t expiry = now.unix_ms - options_->retention_ms +
                               (LOCKSTEP_BUG(feed_expires_early) ? options_->retention_ms / 8 : 0);
   const bool is_full = end_ + adding - oldest_->position > bytes_max;
-  if (!is_full && !has_expired(*oldest_, expiry - options_->retention_ms / kSlackDivisor))
+  if (!is_full && !has_expired(*oldest_, expiry - options_->retention_ms / kSlackDivisor()))
     return {};
-  const std::int64_t slack = is_full ? std::min(bytes_max / kSlackDivisor, kSlackBytesMax) : 0;
+  const std::int64_t slack = is_full ? std::min(bytes_max / kSlackDivisor(), kSlackBytesMax()) : 0;
   const std::int64_t keep_from = end_ + adding - bytes_max + slack;
-  const std::int64_t stop_at = oldest_->position + adding + kRemovalBytesMax;
+  const std::int64_t stop_at = oldest_->position + adding + kRemovalBytesMax();
   std::int64_t last = 0;
   TRY(scan_.run({}, [&](sqlite3_stmt* row) {
     const Oldest part{.position = sqlite3_column_int64(row, 0),
@@ -223,7 +225,7 @@ Result<std::optional<std::int64_t>> ChangeLog::write(ChangeBuffer& buffer, const
   std::vector<std::string> parts = buffer.take();
   if (!parts.empty()) {
     TRY_ASSIGN(const std::int64_t bytes_max, capacity(commit, stored_size(parts)));
-    if (stored_size(parts) > std::max(bytes_max, kSlackBytesMax)) {
+    if (stored_size(parts) > std::max(bytes_max, kSlackBytesMax())) {
       warnings.push_back(fmt::format(
           "the changes of one commit ({} bytes) were not captured, because the change log has room "
           "for {} bytes; the feed has a GAP event there. Free disk space",

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/extensions.h"
 #include "sql/sandbox/schema_nesting.h"
 #include "sql/util/file_header.h"
@@ -34,10 +35,10 @@ Status LoadContext::check_resources() const {
 
 Result<std::unique_ptr<env::File>> scratch_file_with(const LoadContext& context,
                                                      std::string_view bytes) {
-  constexpr std::size_t kStepBytes = 1U << 20U;
+  constexpr Tunable<std::size_t> kStepBytes{"load_write_chunk_bytes", 1U << 20U};
   auto file = new_scratch_file(context.connection.files());
-  for (std::size_t at = 0; at < bytes.size(); at += kStepBytes)
-    TRY(file->write(at, bytes.substr(at, kStepBytes)));
+  for (std::size_t at = 0; at < bytes.size(); at += kStepBytes())
+    TRY(file->write(at, bytes.substr(at, kStepBytes())));
   return file;
 }
 
@@ -111,7 +112,7 @@ void Candidate::configure(FileSize size) {
     return;
   }
   // A quick check reads the pages in order, and a full one jumps about in each index.
-  const std::uint32_t pages = (size.bytes > kCheckedFully ? 200 : 2000) * kPageBytes /
+  const std::uint32_t pages = (size.bytes > kCheckedFully() ? 200 : 2000) * kPageBytes /
                               std::max(kPageBytes, size.page_bytes);
   // After an error the whole file is discarded, so it needs no journal. If these statements fail,
   // so does the check.
@@ -137,7 +138,7 @@ std::string Candidate::try_out(const std::function<std::string(sqlite3*, Authori
 }
 
 int Candidate::move_into(sqlite3* target) {
-  constexpr int kPagesPerStep = 1024;
+  constexpr Tunable<int> kPagesPerStep{"load_pages_per_step", 1024};
   sqlite3_file* file = nullptr;
   CHECK(sqlite3_file_control(handle(), "main", SQLITE_FCNTL_FILE_POINTER, &file) == SQLITE_OK);
   sqlite3_backup* const copy = sqlite3_backup_init(target, "main", handle(), "main");
@@ -148,7 +149,7 @@ int Candidate::move_into(sqlite3* target) {
     // The overlay grows into the room, on the disk and in its cache, that this one leaves.
     const int pages = sqlite3_backup_pagecount(copy);
     discard_temp_pages(file, static_cast<std::uint64_t>(pages - sqlite3_backup_remaining(copy)));
-    code = context_.keep_going() ? sqlite3_backup_step(copy, kPagesPerStep) : SQLITE_INTERRUPT;
+    code = context_.keep_going() ? sqlite3_backup_step(copy, kPagesPerStep()) : SQLITE_INTERRUPT;
   }
   sqlite3_backup_finish(copy);
   return code;

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/instruments.h"
 #include "sql/exec/connection.h"
 #include "sql/limits/memory.h"
 #include "sql/limits/meter.h"
@@ -40,7 +41,7 @@ Result<std::unique_ptr<env::File>> scratch_file_with(const LoadContext& context,
 
 // A larger file gets PRAGMA quick_check, which misses only an index that lacks rows. Writes wait
 // during the check, and PRAGMA integrity_check takes about ten seconds a gigabyte.
-inline constexpr std::uint64_t kCheckedFully = 128u << 20;
+inline constexpr Tunable<std::uint64_t> kCheckedFully{"load_full_check_bytes", 128u << 20};
 
 // Whether a file with this header can be used as it is: pages of 4,096 bytes, none of them
 // reserved, UTF-8, and no auto_vacuum. Precondition: `header` is complete.

@@ -66,7 +66,7 @@ Result<CommandResult> take_over(const LoadContext& context, std::unique_ptr<env:
   const bool has_own_stamp = !origin.cluster.is_nil() && origin.cluster == context.cluster;
   Connection& connection = context.connection;
   TRY_ASSIGN(auto candidate, Candidate::open(context, std::move(file), size));
-  std::string problem = check(*candidate, size.bytes > kCheckedFully);
+  std::string problem = check(*candidate, size.bytes > kCheckedFully());
   if (problem.empty() && converts) {
     TRY_ASSIGN(auto empty, scratch_file_with(context, empty_native_file()));
     TRY_ASSIGN(auto copy, Candidate::open(context, std::move(empty),

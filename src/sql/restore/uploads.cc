@@ -3,12 +3,13 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "sql/load_errors.h"
 
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kUploadMemoryPages = 256;
+constexpr Tunable<std::size_t> kUploadMemoryPages{"upload_memory_pages", 256};
 
 }  // namespace
 
@@ -16,7 +17,7 @@ Result<CommandResult> Uploads::add(const wire::StagedPiece& piece, const wire::R
   auto found = uploads_.find(piece.load);
   if (found == uploads_.end() && piece.offset == 0) {
     if (uploads_.size() == kUploadsMax) return load_error(kTooManyUploads);
-    Upload upload{.file = std::make_unique<ScratchFile>(files_, kUploadMemoryPages)};
+    Upload upload{.file = std::make_unique<ScratchFile>(files_, kUploadMemoryPages())};
     found = uploads_.emplace(piece.load, std::move(upload)).first;
   }
   if (found == uploads_.end() || piece.offset > found->second.bytes)

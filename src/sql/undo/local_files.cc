@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/instruments.h"
 #include "sql/exec/connection.h"
 #include "sql/extensions.h"
 #include "sql/util/literals.h"
@@ -13,7 +14,7 @@
 namespace lockstep::sql {
 namespace {
 
-constexpr int kStepsPerReport = 100'000;
+constexpr Tunable<int> kStepsPerReport{"undo_steps_per_report", 100'000};
 
 bool are_identical(sqlite3_value* a, sqlite3_value* b) {
   const int type = sqlite3_value_type(a);
@@ -60,7 +61,7 @@ Result<std::unique_ptr<LocalFiles>> LocalFiles::open(const std::string& path, Pr
     if (reporting.progress_) reporting.progress_(reporting.step_);
     return 0;
   };
-  sqlite3_progress_handler(db, kStepsPerReport, report, files.get());
+  sqlite3_progress_handler(db, kStepsPerReport(), report, files.get());
   return files;
 }
 

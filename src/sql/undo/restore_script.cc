@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/instruments.h"
 #include "sql/undo/table_restore.h"
 #include "sql/util/literals.h"
 #include "sql/util/schema_text.h"
@@ -13,7 +14,7 @@
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kScriptPieceBytes = 256U << 10U;
+constexpr Tunable<std::size_t> kScriptPieceBytes{"undo_script_chunk_bytes", 256U << 10U};
 
 // Finds `row`, which has the stored() columns of `table`, by its address and only if it is
 // unchanged.
@@ -94,7 +95,7 @@ void RestoreScript::rebuild_index(const TableShape& index) {
 }
 
 Status RestoreScript::flush_if_long() {
-  return text_.size() < kScriptPieceBytes ? Status() : put_(std::exchange(text_, {}));
+  return text_.size() < kScriptPieceBytes() ? Status() : put_(std::exchange(text_, {}));
 }
 
 Status RestoreScript::finish() {

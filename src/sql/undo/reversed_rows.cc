@@ -18,14 +18,16 @@
 #include "base/bugs.h"
 #include "sql/util/literals.h"
 
+#include "base/instruments.h"
+
 namespace lockstep::sql {
 namespace {
 
 using Verdict = ReversedRows::Verdict;
 using Step = ReversedRows::Step;
 
-constexpr std::size_t kRowsPerStatement = 100;
-constexpr std::size_t kBytesPerStatement = 64U << 10U;
+constexpr Tunable<std::size_t> kRowsPerStatement{"undo_rows_per_statement", 100};
+constexpr Tunable<std::size_t> kBytesPerStatement{"undo_bytes_per_statement", 64U << 10U};
 constexpr std::size_t kShownValueBytes = 100;
 
 // By Verdict, from `changed` on.
@@ -333,7 +335,7 @@ std::string ReversedRows::with_skipped_counterpart(const ReversedRows& other) co
 Status ReversedRows::update_rows(LocalFiles& files, const std::vector<std::int64_t>& ids,
                                  const std::string& assignment) const {
   for (std::span rest(ids); !rest.empty();) {
-    const auto some = rest.first(std::min(kRowsPerStatement, rest.size()));
+    const auto some = rest.first(std::min(kRowsPerStatement(), rest.size()));
     TRY(files.run(fmt::format(R"(UPDATE {} SET {} WHERE "~id" IN ({}))", rows_, assignment,
                               fmt::join(some, ","))));
     rest = rest.subspan(some.size());
@@ -398,7 +400,7 @@ Status ReversedRows::write(LocalFiles& files, RestoreScript& script) const {
           append_literal(values, row, i);
         }
         values += ')';
-        const bool is_full = rows == kRowsPerStatement || values.size() >= kBytesPerStatement;
+        const bool is_full = rows == kRowsPerStatement() || values.size() >= kBytesPerStatement();
         return is_full ? flush() : Status();
       }));
   return flush();
