@@ -9,6 +9,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -74,7 +75,8 @@ struct DatabaseOptions {
   // What large reads draw on; null: they have only their own limits.
   std::shared_ptr<MemoryBudget> memory = {};
   // How long Checkpoint::restart_wal holds the writer for reads to end that are in the way.
-  Duration restart_patience = milliseconds(20);
+  // Empty: 20 ms.
+  std::optional<Duration> restart_patience = {};
   // Set once a statement asks for the time, or for a random number; null: nobody wants to know.
   // Execute lane.
   bool* asked_chance = nullptr;

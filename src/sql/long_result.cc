@@ -1,9 +1,11 @@
 #include "sql/long_result.h"
 
+#include "base/instruments.h"
+
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kShortBytes = 64u << 10;
+constexpr Tunable<std::size_t> kShortBytes{"large_result_bytes", 64u << 10};
 
 std::size_t bytes_of(const Cell& cell) {
   if (const auto* text = std::get_if<std::string>(&cell)) return text->size();
@@ -14,21 +16,22 @@ std::size_t bytes_of(const Cell& cell) {
 }  // namespace
 
 bool is_long(const CommandResult& result) {
+  const std::size_t limit = kShortBytes();
   std::size_t bytes = result.error.size();
   for (const auto& statement : result.statements) {
     bytes += sizeof statement;
     if (const auto* error = std::get_if<SqlError>(&statement.outcome)) bytes += error->text.size();
-    if (bytes >= kShortBytes) return true;
+    if (bytes >= limit) return true;
     const auto* rows = std::get_if<Rows>(&statement.outcome);
     if (rows == nullptr || rows->columns.empty()) continue;
     const std::size_t count = rows->cells.size() / rows->columns.size();
     bytes += rows->columns.size() * sizeof(Column) + rows->columns.bytes();
     if (count > 1) bytes += rows->columns.bytes_of_names() * count;
-    for (std::size_t i = 0; i < rows->cells.size() && bytes < kShortBytes; ++i)
+    for (std::size_t i = 0; i < rows->cells.size() && bytes < limit; ++i)
       bytes += sizeof(Cell) + bytes_of(rows->cells[i]);
-    if (bytes >= kShortBytes) return true;
+    if (bytes >= limit) return true;
   }
-  return bytes >= kShortBytes;
+  return bytes >= limit;
 }
 
 std::uint64_t bytes_of_rows(const CommandResult& result) {

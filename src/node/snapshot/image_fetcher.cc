@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/snapshot/image_pieces.h"
 #include "node/snapshot/staging.h"
 #include "wire/compression.h"
@@ -13,22 +14,31 @@
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kWindow = 8;  // pieces under way
-constexpr Duration kWatchInterval = milliseconds(250);
-constexpr Duration kFetchAgainAfter = seconds(1);
-constexpr Duration kPatienceMax = seconds(8);
-// A sender that is not asked for five seconds lets its image go.
-constexpr Duration kRemindAfter = seconds(2);
-// So many looks, ten seconds' worth: whoever was stopped for longer finds the answers waiting.
-constexpr unsigned kSilentLooksMax = 40;
-constexpr unsigned kTriesMax = 5;  // of one piece
-constexpr std::size_t kPausesMax = 64;
-constexpr Duration kPause = milliseconds(200);
+constexpr Tunable<std::size_t> kWindow{"snapshot_window_chunks", 8};  // pieces under way
+constexpr Tunable<Duration> kFetchAgainAfter{"snapshot_request_timeout", seconds(1)};
+// Silence is counted in checks, because a process that was paused finds the responses waiting.
+constexpr Tunable<Duration> kSilenceMax{"snapshot_silence_timeout", seconds(10)};
+constexpr Tunable<unsigned> kTriesMax{"snapshot_chunk_attempts", 5};  // of one piece
+constexpr Tunable<std::size_t> kPausesMax{"snapshot_failed_senders", 64};
+constexpr Tunable<Duration> kPause{"snapshot_failure_delay", milliseconds(200)};
 // Of a sender whose image was refused: doubled with each one.
-constexpr Duration kRefusedPauseMin = seconds(1);
-constexpr unsigned kDoublingsMax = 6;
+constexpr Tunable<Duration> kRefusedPauseMin{"snapshot_invalid_delay", seconds(1)};
+constexpr Tunable<unsigned> kDoublingsMax{"snapshot_invalid_doublings", 6};
 // After this time a failure says nothing any more: perhaps no image is needed.
-constexpr Duration kTroubleLasts = seconds(10);
+constexpr Tunable<Duration> kTroubleLasts{"snapshot_failure_status_time", seconds(10)};
+
+Duration watch_interval() {
+  return kFetchAgainAfter() / 4;
+}
+
+Duration retry_delay_max() {
+  return 8 * kFetchAgainAfter();
+}
+
+// One reminder may be lost before the sender releases its snapshot.
+Duration reminder_interval() {
+  return kSnapshotIdleMax() * 2 / 5;
+}
 
 }  // namespace
 
@@ -60,7 +70,7 @@ struct ImageFetcher::Attempt {
   std::uint64_t asks = 0;      // for pieces, so far: their numbers
   std::uint64_t answered = 0;  // the latest of them that was answered for certain
   TimePoint heard_at;
-  Duration patience = kFetchAgainAfter;  // with silence, from then on
+  Duration patience = kFetchAgainAfter();  // with silence, from then on
 };
 
 ImageFetcher::ImageFetcher(env::Env env, Options options, PostFn post, DoneFn done)
@@ -69,7 +79,7 @@ ImageFetcher::ImageFetcher(env::Env env, Options options, PostFn post, DoneFn do
       post_(std::move(post)),
       done_(std::move(done)),
       last_id_(std::uint64_t{options.run} << 32),
-      watcher_(env, kWatchInterval, [this] { watch(); }),
+      watcher_(env, watch_interval(), [this] { watch(); }),
       overdue_(env, "snapshot") {
   CHECK(options_.piece_bytes > 0);
   CHECK(options_.piece_bytes <= kImagePieceBytes);
@@ -113,7 +123,7 @@ void ImageFetcher::on_reply(const NodeId& from, wire::ImageReply reply) {
   if (!of_head && !of_piece && !of_session) return;  // Legal: of an earlier attempt.
   attempt_->silent_looks = 0;
   const Duration gap = env_.clock.now() - std::exchange(attempt_->heard_at, env_.clock.now());
-  attempt_->patience = std::clamp<Duration>(2 * gap, kFetchAgainAfter, kPatienceMax);
+  attempt_->patience = std::clamp<Duration>(2 * gap, kFetchAgainAfter(), retry_delay_max());
   if (reply.kind == wire::ImageReply::Kind::none)
     return give_up({Errc::not_found, "node " + from.value + ": " + reply.text});
   if (of_head) return on_head(reply);
@@ -150,7 +160,7 @@ void ImageFetcher::on_head(const wire::ImageReply& reply) {
 void ImageFetcher::pump() {
   Attempt& a = *attempt_;
   const auto& label = a.image->label;
-  while (a.pieces.size() < kWindow) {
+  while (a.pieces.size() < kWindow()) {
     const std::uint64_t size = a.part == sql::ImagePart::main ? label.main_bytes : label.wal_bytes;
     if (a.offset >= size) {
       if (a.part == sql::ImagePart::wal) break;
@@ -240,9 +250,9 @@ void ImageFetcher::stored(std::uint64_t id, bool again, Status status) {
 // What came was spoiled on its way, or is the sender's fault and will be no better.
 void ImageFetcher::ask_again(std::uint64_t id) {
   Piece& piece = attempt_->pieces.at(id);
-  if (++piece.tries == kTriesMax)
+  if (++piece.tries == kTriesMax())
     return give_up({Errc::corrupt, "the snapshot chunk at offset " + std::to_string(piece.offset) +
-                                       " failed verification " + std::to_string(kTriesMax) +
+                                       " failed verification " + std::to_string(kTriesMax()) +
                                        " times"});
   piece.have = 0;
   ask(id);
@@ -253,11 +263,11 @@ void ImageFetcher::watch() {
   Attempt& a = *attempt_;
   const bool waits =
       !a.image || std::ranges::any_of(a.pieces, [](const auto& each) { return each.second.asked; });
-  if (waits && ++a.silent_looks >= kSilentLooksMax)
+  if (waits && ++a.silent_looks * watch_interval() >= kSilenceMax())
     return give_up({Errc::timeout, "node " + a.from.value + " does not respond"});
-  if (!a.image && now - a.asked_at >= kFetchAgainAfter) ask_for_head();
+  if (!a.image && now - a.asked_at >= kFetchAgainAfter()) ask_for_head();
   ask_for_the_lost();
-  if (!a.image || !waits || now - a.asked_at < kRemindAfter) return;
+  if (!a.image || !waits || now - a.asked_at < reminder_interval()) return;
   a.asked_at = now;
   post_(a.from, wire::ImageAsk{.id = ++last_id_, .session = a.session, .least = a.least});
 }
@@ -272,20 +282,21 @@ void ImageFetcher::ask_for_the_lost() {
   for (const auto& [id, piece] : a.pieces) {
     if (!piece.asked) continue;
     const bool is_overtaken =
-        piece.last_ask < a.answered && now - piece.asked_at >= kFetchAgainAfter;
+        piece.last_ask < a.answered && now - piece.asked_at >= kFetchAgainAfter();
     const bool probes =
         std::exchange(is_oldest, false) && now - std::max(a.heard_at, piece.asked_at) >= a.patience;
-    if (probes) a.patience = std::min(2 * a.patience, kPatienceMax);
+    if (probes) a.patience = std::min(2 * a.patience, retry_delay_max());
     if (is_overtaken || probes) ask(id);
   }
 }
 
 void ImageFetcher::give_up(Error error) {
-  if (pauses_.size() >= kPausesMax) pauses_.clear();
+  if (pauses_.size() >= kPausesMax()) pauses_.clear();
   Pause& pause = pauses_[attempt_->from];
   const bool refused = error.code == Errc::corrupt;
-  pause.until = env_.clock.now() + kPause;
-  if (refused) pause.until += kRefusedPauseMin * (1 << std::min(pause.refused++, kDoublingsMax));
+  pause.until = env_.clock.now() + kPause();
+  if (refused)
+    pause.until += kRefusedPauseMin() * (1 << std::min(pause.refused++, kDoublingsMax()));
   const std::string line =
       "the snapshot transfer from node " + attempt_->from.value + " failed: " + error.text;
   // Not anew for each of the many asks that meet the same answer.
@@ -301,7 +312,7 @@ void ImageFetcher::give_up(Error error) {
 }
 
 std::string ImageFetcher::trouble() const {
-  return env_.clock.now() - failed_at_ < kTroubleLasts ? trouble_ : "";
+  return env_.clock.now() - failed_at_ < kTroubleLasts() ? trouble_ : "";
 }
 
 void ImageFetcher::complete() {

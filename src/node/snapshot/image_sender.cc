@@ -5,16 +5,18 @@
 
 #include "base/bugs.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/snapshot/image_pieces.h"
 #include "wire/compression.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr unsigned kJobsMax = 32;  // what exceeds it is dropped, and asked for again
-constexpr std::size_t kAsksWaitingMax = 64;
-constexpr Duration kIdleMax = seconds(5);
-constexpr Duration kPinWatchInterval = seconds(1);
+constexpr Tunable<unsigned> kJobsMax{"snapshot_sender_jobs",
+                                     32};  // what exceeds it is dropped, and asked for again
+constexpr Tunable<std::size_t> kAsksWaitingMax{"snapshot_waiting_receivers", 64};
+constexpr std::size_t kLoggedReceiversMax = 64;
+constexpr Tunable<Duration> kPinWatchInterval{"snapshot_idle_check_interval", seconds(1)};
 
 struct Piece {
   bool same = false;
@@ -45,7 +47,7 @@ ImageSender::ImageSender(env::Env env, std::uint32_t run, std::uint64_t held_log
       failed_(std::move(failed)),
       session_(std::uint64_t{run} << 32),
       holds_(env, held_log_bytes_min, consensus),
-      watcher_(env, kPinWatchInterval, [this] { watch(); }) {}
+      watcher_(env, kPinWatchInterval(), [this] { watch(); }) {}
 
 void ImageSender::on_ask(const NodeId& from, const wire::ImageAsk& ask) {
   if (halted_) return;
@@ -69,7 +71,7 @@ void ImageSender::begin(const NodeId& from, const wire::ImageAsk& ask) {
     return refuse(from, ask, "its WAL is full, so it cannot send a snapshot now");
   // Asked again before the pin stands: one answer is enough.
   std::erase_if(waiting_, [&](const Waiting& each) { return each.from == from; });
-  if (waiting_.size() < kAsksWaitingMax) waiting_.push_back({from, ask});
+  if (waiting_.size() < kAsksWaitingMax()) waiting_.push_back({from, ask});
   if (state_ == State::none) pin();
 }
 
@@ -110,7 +112,7 @@ void ImageSender::pinned(Result<sql::ImageLabel> label) {
 }
 
 void ImageSender::send_head(const Waiting& to) {
-  if (receivers_.size() < kAsksWaitingMax && receivers_.insert(to.from).second)
+  if (receivers_.size() < kLoggedReceiversMax && receivers_.insert(to.from).second)
     env_.log.write(LogLevel::info, "snapshot",
                    "sending the snapshot at index " + to_string(head_.at.index) + " (" +
                        std::to_string(head_.main_bytes + head_.wal_bytes) + " bytes) to node " +
@@ -125,7 +127,7 @@ void ImageSender::send_head(const Waiting& to) {
 void ImageSender::send_piece(const NodeId& from, const wire::ImageAsk& ask) {
   const std::uint64_t size = ask.part == 0 ? head_.main_bytes : head_.wal_bytes;
   const bool legal = ask.bytes > 0 && ask.bytes <= kImagePieceBytes && ask.offset < size;
-  if (!legal || jobs_ >= kJobsMax) return;
+  if (!legal || jobs_ >= kJobsMax()) return;
   ++jobs_;
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0}, [this, ask] { return read_piece(database_, ask); },
@@ -160,7 +162,7 @@ void ImageSender::refuse(const NodeId& from, const wire::ImageAsk& ask, std::str
 }
 
 void ImageSender::watch() {
-  if (state_ == State::pinned && env_.clock.now() - asked_at_ >= kIdleMax) release();
+  if (state_ == State::pinned && env_.clock.now() - asked_at_ >= kSnapshotIdleMax()) release();
   holds_.look();
   hold_log();
   if (state_ != State::pinned && !holds_.any()) watcher_.stop();

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 
 Installer::Installer(env::Env env, Applier& applier, ImageSender& images, Snapshotter& snapshotter,
@@ -13,7 +15,11 @@ Installer::Installer(env::Env env, Applier& applier, ImageSender& images, Snapsh
       listener_(std::move(listener)) {}
 
 void Installer::fetched(Result<ImageFetcher::Fetched> fetched) {
-  if (!fetched || busy_ || fetched->label.state.index <= applier_.applied()) return;
+  if (!fetched || busy_) return;
+  if (fetched->label.state.index <= applier_.applied()) {
+    LOCKSTEP_DEFENCE(outdated_snapshot_dropped);
+    return;
+  }
   busy_ = true;
   applier_.halt([this, fetched = std::move(*fetched)]() mutable {
     images_.release();

@@ -4,11 +4,13 @@
 #include <string>
 #include <utility>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kSilentMax = seconds(300);
-constexpr std::size_t kHoldsMax = 64;
+constexpr Tunable<Duration> kSilentMax{"log_retention_timeout", seconds(300)};
+constexpr Tunable<std::size_t> kHoldsMax{"log_retention_receivers", 64};
 
 }  // namespace
 
@@ -16,7 +18,7 @@ LogHolds::LogHolds(env::Env env, std::uint64_t log_bytes_min, const Consensus& c
     : env_(env), log_bytes_min_(log_bytes_min), consensus_(consensus), overdue_(env, "snapshot") {}
 
 void LogHolds::hold(const NodeId& node, LogIndex at, std::uint64_t image_bytes) {
-  if (holds_.size() >= kHoldsMax && !holds_.contains(node))
+  if (holds_.size() >= kHoldsMax() && !holds_.contains(node))
     holds_.erase(std::ranges::min_element(holds_, {},
                                           [](const auto& each) { return each.second.heard_at; }));
   const TimePoint now = env_.clock.now();
@@ -59,7 +61,7 @@ bool LogHolds::is_over(const NodeId& node, Hold& hold) const {
     }
     hold.commit_before = core.commit();
   }
-  return now - hold.heard_at >= kSilentMax || consensus_.log_bytes_written() >= hold.written_end;
+  return now - hold.heard_at >= kSilentMax() || consensus_.log_bytes_written() >= hold.written_end;
 }
 
 std::optional<LogIndex> LogHolds::lowest() const {

@@ -7,22 +7,23 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "env/slices.h"
 #include "sql/util/file_layout.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kRetryPause = milliseconds(200);
-constexpr Duration kSnapshotLogInterval = seconds(60);
+constexpr Tunable<Duration> kRetryPause{"snapshot_retry_delay", milliseconds(200)};
+constexpr Tunable<Duration> kSnapshotLogInterval{"snapshot_message_interval", seconds(60)};
 // A checkpoint beside a busy writer never sees the end of the WAL. When this much has gathered, the
 // writer is held for a moment.
-constexpr std::uint64_t kRestartFactor = 4;
+constexpr Tunable<std::uint64_t> kRestartFactor{"wal_restart_factor", 4};
 // A read of this age will probably outlast DatabaseOptions::restart_patience, so holding the writer
 // for it would be in vain.
-constexpr Duration kOutlastingRead = milliseconds(10);
+constexpr Tunable<Duration> kOutlastingRead{"wal_restart_read_age", milliseconds(10)};
 // What the log may keep is not cut more finely than to this part.
-constexpr std::uint64_t kLogGrains = 16;
+constexpr Tunable<std::uint64_t> kLogGrains{"log_size_samples", 16};
 // A follower writes a byte of an image once; one of the log to a segment that it has filled with
 // zeros, to the write-ahead file and to the database.
 constexpr std::uint64_t kEntryCost = 4;
@@ -43,9 +44,9 @@ Snapshotter::Snapshotter(env::Env env, Options options, const std::vector<storag
       consensus_(consensus),
       database_(database),
       listener_(std::move(listener)),
-      log_lengths_(log, options.keep_bytes_min / kLogGrains),
+      log_lengths_(log, options.keep_bytes_min / kLogGrains()),
       checkpoint_at_(options.checkpoint_wal_bytes),
-      retry_(env, kRetryPause, [this] { try_now(); }),
+      retry_(env, kRetryPause(), [this] { try_now(); }),
       overdue_(env, "snapshot"),
       drain_(env, options.wal_bytes_max,
              {.oldest_reader = listener_.oldest_reader,
@@ -76,7 +77,7 @@ void Snapshotter::poke() {
 
 // The checkpoint of a very large run takes so long that clients would time out behind it.
 bool Snapshotter::has_large_run() const {
-  return wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor;
+  return wal_run_bytes_ > options_.wal_bytes_max / kRestartFactor();
 }
 
 std::uint64_t Snapshotter::wal_bytes_without_large_run() const {
@@ -115,7 +116,7 @@ bool Snapshotter::may_begin_run() {
 
 bool Snapshotter::wal_is_very_long() const {
   return wal_bytes_ >=
-         std::min(kRestartFactor * options_.checkpoint_wal_bytes, options_.wal_bytes_max / 2);
+         std::min(kRestartFactor() * options_.checkpoint_wal_bytes, options_.wal_bytes_max / 2);
 }
 
 std::optional<Snapshotter::Job> Snapshotter::due() const {
@@ -132,7 +133,7 @@ void Snapshotter::start(Job job) {
   if (job == Job::restart_drained_wal) drain_.checkpoint_started();
   running_ = std::exchange(asked_, {});
   const bool restarts = job == Job::restart_drained_wal ||
-                        (job == Job::restart_wal && listener_.oldest_reader() < kOutlastingRead);
+                        (job == Job::restart_wal && listener_.oldest_reader() < kOutlastingRead());
   const auto mode = restarts ? sql::Checkpoint::restart_wal : sql::Checkpoint::beside_writer;
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
@@ -200,7 +201,7 @@ void Snapshotter::count(bool is_awaited) {
 // A busy node creates several snapshots a second, so automatic ones share one line a minute.
 void Snapshotter::log_snapshot(bool created, bool requested) {
   const TimePoint now = env_.clock.now();
-  if (!requested && logged_at_ && now - *logged_at_ < kSnapshotLogInterval) {
+  if (!requested && logged_at_ && now - *logged_at_ < kSnapshotLogInterval()) {
     if (created) ++unlogged_;
     return;
   }

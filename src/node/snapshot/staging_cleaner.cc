@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/instruments.h"
 #include "sql/image.h"
 
 namespace lockstep::node {
@@ -9,8 +10,8 @@ namespace {
 
 // A leader repeats its offer with every heartbeat, and counts as heard for 5 s. A node that needs a
 // snapshot therefore never passes this many checks in a row.
-constexpr Duration kStagingCheckInterval = seconds(4);
-constexpr unsigned kUnusedChecksMin = 3;
+constexpr Tunable<Duration> kStagingCheckInterval{"snapshot_cleanup_interval", seconds(4)};
+constexpr Tunable<unsigned> kUnusedChecksMin{"snapshot_cleanup_checks", 3};
 
 Status remove_staged_files(env::Disk& disk) {
   for (const char* const name : {sql::kStagedMain, sql::kStagedWal})
@@ -23,7 +24,7 @@ Status remove_staged_files(env::Disk& disk) {
 StagingCleaner::StagingCleaner(env::Env env, std::function<bool()> is_unused)
     : env_(env),
       is_unused_(std::move(is_unused)),
-      ticker_(env, kStagingCheckInterval, [this] { check(); }) {}
+      ticker_(env, kStagingCheckInterval(), [this] { check(); }) {}
 
 void StagingCleaner::postpone() {
   unused_checks_ = 0;
@@ -33,7 +34,7 @@ void StagingCleaner::postpone() {
 // A later transfer uses the same worker, so it starts after the removal.
 void StagingCleaner::check() {
   unused_checks_ = is_unused_() ? unused_checks_ + 1 : 0;
-  if (unused_checks_ < kUnusedChecksMin) return;
+  if (unused_checks_ < kUnusedChecksMin()) return;
   ticker_.stop();
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},

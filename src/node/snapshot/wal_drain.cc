@@ -4,17 +4,18 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kDrainTickInterval = milliseconds(5);
+constexpr Tunable<Duration> kDrainTickInterval{"wal_drain_tick", milliseconds(5)};
 // Finding the oldest reader visits every stream, which is too slow to do for each write.
-constexpr Duration kLookAgainAfter = milliseconds(20);
+constexpr Tunable<Duration> kLookAgainAfter{"wal_drain_recheck", milliseconds(20)};
 // A stalled or full disk must not keep reads waiting in one drain after another.
-constexpr Duration kRestAfterStall = seconds(1);
+constexpr Tunable<Duration> kRestAfterStall{"wal_drain_backoff", seconds(1)};
 // Below the limit, a failed drain is repeated when the WAL has grown by this fraction of it.
-constexpr std::uint64_t kRetryGrowthDivisor = 8;
+constexpr Tunable<std::uint64_t> kRetryGrowthDivisor{"wal_drain_growth_divisor", 8};
 
 }  // namespace
 
@@ -22,7 +23,7 @@ WalDrain::WalDrain(env::Env env, std::uint64_t wal_bytes_max, Listener listener)
     : clock_(env.clock),
       limit_(wal_bytes_max),
       listener_(std::move(listener)),
-      ticker_(env, kDrainTickInterval, [this] { tick(); }) {}
+      ticker_(env, kDrainTickInterval(), [this] { tick(); }) {}
 
 void WalDrain::update(std::uint64_t wal_bytes, bool may_begin) {
   bytes_ = wal_bytes;
@@ -35,21 +36,21 @@ void WalDrain::update(std::uint64_t wal_bytes, bool may_begin) {
   const std::optional<Duration> oldest = listener_.oldest_reader();
   if (!oldest) return;
   if (is_futile(*oldest)) {
-    retry_at_ = clock_.now() + kLookAgainAfter;
+    retry_at_ = clock_.now() + kLookAgainAfter();
     return;
   }
-  deadline_ = clock_.now() + kDrainTimeMax;
+  deadline_ = clock_.now() + drain_time_max();
   ticker_.start();
   listener_.changed(true);
 }
 
 // Such a read may run for minutes, and nothing interrupts it below the limit.
 bool WalDrain::is_futile(Duration oldest_reader) const {
-  return oldest_reader >= kLongRead && bytes_ < limit_;
+  return oldest_reader >= kLongReadAge() && bytes_ < limit_;
 }
 
 void WalDrain::tick() {
-  if (clock_.now() >= deadline_) return end(kRestAfterStall);
+  if (clock_.now() >= deadline_) return end(kRestAfterStall());
   const std::optional<Duration> oldest = listener_.oldest_reader();
   if (oldest && is_futile(*oldest)) return end(Duration::zero());
   is_ready_ = !oldest;
@@ -58,14 +59,14 @@ void WalDrain::tick() {
 
 void WalDrain::checkpoint_finished(bool has_failed) {
   if (!is_active()) return;
-  if (has_failed) return end(kRestAfterStall);
+  if (has_failed) return end(kRestAfterStall());
   if (!concerns(bytes_)) end(Duration::zero());
 }
 
 void WalDrain::end(Duration rest) {
   ticker_.stop();
   is_ready_ = false;
-  retry_bytes_ = concerns(bytes_) ? std::min(bytes_ + limit_ / kRetryGrowthDivisor, limit_) : 0;
+  retry_bytes_ = concerns(bytes_) ? std::min(bytes_ + limit_ / kRetryGrowthDivisor(), limit_) : 0;
   retry_at_ = clock_.now() + rest;
   listener_.changed(false);
 }

@@ -5,26 +5,31 @@
 // started wait, the running ones finish, and a checkpoint restarts the WAL. Short reads go on.
 // Writes go on too, until the WAL has three quarters of its limit.
 //
-// A drain takes at most kDrainTimeMax. Event loop only.
+// A drain takes at most drain_time_max(). Event loop only.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <optional>
 
+#include "base/instruments.h"
 #include "env/env.h"
 #include "node/common/ticker.h"
 
 namespace lockstep::node {
 
 // A drain waits for younger reads. Older ones are interrupted once the WAL exceeds its limit.
-inline constexpr Duration kLongRead = seconds(1);
-inline constexpr Duration kDrainTimeMax = seconds(2);
+inline constexpr Tunable<Duration> kLongReadAge{"wal_long_read_age", seconds(1)};
+inline constexpr Duration kLongRead = kLongReadAge.production();
+inline Duration drain_time_max() {
+  return 2 * kLongReadAge();
+}
 
 class WalDrain {
  public:
   struct Listener {
-    // The age of the oldest long read or read transaction. A snapshot transfer counts as kLongRead.
+    // The age of the oldest long read or read transaction. A snapshot transfer counts as
+    // kLongReadAge.
     std::function<std::optional<Duration>()> oldest_reader;
     // A drain has begun or ended. The first is reported inside update(), and must not call back.
     std::function<void(bool is_active)> changed;

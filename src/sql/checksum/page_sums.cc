@@ -7,6 +7,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "sql/util/file_layout.h"
 
 namespace lockstep::sql {
@@ -77,6 +78,7 @@ class PageSums::Guarded final : public env::File {
     TRY_ASSIGN(got, main_->read(offset, into));
     const std::uint32_t bad = sums_.first_bad_page(offset, into.size(), {into.data(), got});
     if (bad == 0 || LOCKSTEP_BUG(page_sums_ignored)) return got;
+    LOCKSTEP_DEFENCE(corrupt_page_rejected);
     return sums_.syncs_.mismatch(std::string(kMainName) + ": page " + std::to_string(bad));
   }
 
@@ -90,10 +92,10 @@ std::unique_ptr<env::File> PageSums::guard(std::unique_ptr<env::File> main) {
 
 Status PageSums::scrub(env::File& main, std::uint32_t first_page, std::uint32_t pages) {
   CHECK(first_page > 0);
-  constexpr std::uint32_t kPagesPerRead = 64;
-  std::vector<char> buffer(std::size_t{kPagesPerRead} * kPageBytes);
-  for (std::uint32_t done = 0; done < pages; done += kPagesPerRead) {
-    const std::size_t count = std::min(kPagesPerRead, pages - done);
+  constexpr Tunable<std::uint32_t> kPagesPerRead{"scrub_pages_per_read", 64};
+  std::vector<char> buffer(std::size_t{kPagesPerRead()} * kPageBytes);
+  for (std::uint32_t done = 0; done < pages; done += kPagesPerRead()) {
+    const std::size_t count = std::min(kPagesPerRead(), pages - done);
     const std::span<char> part(buffer.data(), count * kPageBytes);
     const std::uint64_t offset = (std::uint64_t{first_page} - 1 + done) * kPageBytes;
     TRY_ASSIGN(const std::size_t got, main.read_afresh(offset, part));

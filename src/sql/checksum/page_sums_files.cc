@@ -5,6 +5,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "sql/checksum/page_sums.h"
 #include "sql/util/file_header.h"
 #include "sql/util/file_layout.h"
@@ -188,12 +189,12 @@ Result<std::uint8_t> PageSums::store(std::uint8_t named, std::uint32_t main_page
 
 // Neighbours in one write, within reason.
 Status PageSums::write_dirty(SumsFile& target, std::uint64_t chunks) {
-  constexpr std::uint64_t kChunksPerWrite = 64;
+  constexpr Tunable<std::uint64_t> kChunksPerWrite{"checksum_chunks_per_write", 64};
   std::string buffer;
   for (std::uint64_t number = 0; number < chunks;) {
     const std::uint64_t first = number;
     buffer.clear();
-    for (; number < chunks && target.dirty[number] && number - first < kChunksPerWrite; ++number)
+    for (; number < chunks && target.dirty[number] && number - first < kChunksPerWrite(); ++number)
       encode_sums_chunk(number, chunk(number), buffer, target.stamp);
     if (buffer.empty())
       ++number;

@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/instruments.h"
 #include "sql/checksum/frame_sums.h"
 #include "sql/checksum/wal_sum.h"
 #include "sql/util/big_endian.h"
@@ -32,10 +33,10 @@ Result<WalContents> check_wal(env::File& wal, const WalExpectation& expected, Fr
   if (sums != nullptr) sums->learn(0, {header, sizeof header});
 
   const std::uint64_t frame_bytes = kWalFrameHeaderBytes + expected.page_bytes;
-  constexpr std::uint64_t kFramesPerRead = 32;
-  std::vector<char> buffer(kFramesPerRead * frame_bytes);
-  for (std::uint64_t done = 0; done < expected.frames; done += kFramesPerRead) {
-    const std::uint64_t count = std::min(kFramesPerRead, expected.frames - done);
+  constexpr Tunable<std::uint64_t> kFramesPerRead{"wal_frames_per_read", 32};
+  std::vector<char> buffer(kFramesPerRead() * frame_bytes);
+  for (std::uint64_t done = 0; done < expected.frames; done += kFramesPerRead()) {
+    const std::uint64_t count = std::min(kFramesPerRead(), expected.frames - done);
     const std::span<char> part(buffer.data(), count * frame_bytes);
     TRY(env::read_exactly(wal, kWalHeaderBytes + done * frame_bytes, part));
     for (std::uint64_t i = 0; i < count; ++i) {

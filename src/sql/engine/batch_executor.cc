@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/large_change.h"
 #include "sql/long_result.h"
 
@@ -13,10 +14,10 @@ namespace {
 
 // The results that a batch stores with idempotency keys. This bounds the entry that moves them to
 // another log index, which cannot be split.
-constexpr std::uint64_t kKeyedBytesPerBatch = std::uint64_t{1} << 20U;
-constexpr std::size_t kKeysPerBatch = 1024;
+constexpr Tunable<std::uint64_t> kKeyedBytesPerBatch{"batch_keyed_bytes", std::uint64_t{1} << 20U};
+constexpr Tunable<std::size_t> kKeysPerBatch{"batch_keys", 1024};
 // A batch ends once its changes take this fraction of what one commit may capture.
-constexpr std::uint64_t kChangesPerBatchDivisor = 32;
+constexpr Tunable<std::uint64_t> kChangesPerBatchDivisor{"batch_changes_divisor", 32};
 // After a batch that has enough pages to hide a large request, the pages of each request are
 // counted in this many batches.
 constexpr unsigned kCountedBatches = 256;
@@ -158,10 +159,11 @@ void BatchExecutor::undo_batch() {
 
 bool BatchExecutor::is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes) const {
   if (captures_changes() &&
-      changes_.bytes() > commit_bytes_max(*options_.capture) / kChangesPerBatchDivisor)
+      changes_.bytes() > commit_bytes_max(*options_.capture) / kChangesPerBatchDivisor())
     return true;
-  return out.result_bytes > options_.limits.result_bytes_max || keyed_bytes > kKeyedBytesPerBatch ||
-         batch_.key_rows.size() >= kKeysPerBatch || overlay_.pages_written() > options_.entry_pages;
+  return out.result_bytes > options_.limits.result_bytes_max ||
+         keyed_bytes > kKeyedBytesPerBatch() || batch_.key_rows.size() >= kKeysPerBatch() ||
+         overlay_.pages_written() > options_.entry_pages;
 }
 
 Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool is_first_try,

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/engine/batch_executor.h"
 #include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
@@ -13,7 +14,8 @@ namespace lockstep::sql {
 namespace {
 
 // No further statement of a job runs once the results take this much.
-constexpr std::size_t kAheadResultBytesMax = std::size_t{32} << 10U;
+constexpr Tunable<std::size_t> kAheadResultBytesMax{"pipelined_result_bytes",
+                                                    std::size_t{32} << 10U};
 
 // Stops counting soon after the limit.
 std::size_t bytes_up_to_limit(const StatementResult& result) {
@@ -24,7 +26,7 @@ std::size_t bytes_up_to_limit(const StatementResult& result) {
     bytes += sizeof(Cell);
     if (const auto* text = std::get_if<std::string>(&cell)) bytes += text->size();
     if (const auto* blob = std::get_if<Bytes>(&cell)) bytes += blob->value.size();
-    if (bytes >= kAheadResultBytesMax) break;
+    if (bytes >= kAheadResultBytesMax()) break;
   }
   return bytes;
 }
@@ -124,7 +126,7 @@ Result<bool> BatchExecutor::run_statements(const StreamWork& work, StreamProgres
     if (was_open && !is_open) return failed(result) || begins_with_word(sql, "rollback");
     result_bytes += bytes_up_to_limit(result);
     if (failed(result) || is_open != work.expects_transaction || (!is_open && !work.keeps_writer) ||
-        result_bytes >= kAheadResultBytesMax)
+        result_bytes >= kAheadResultBytesMax())
       break;
   }
   return false;

@@ -7,6 +7,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/checksum/wal_format.h"
 
 namespace lockstep::sql {
@@ -14,8 +15,9 @@ namespace {
 
 // To restart the WAL the writer is held for what came while earlier passes copied beside it. They
 // are repeated until that is little, within reason: it need not become less.
-constexpr std::uint64_t kFramesHeldMax = 64;
-constexpr int kPassesBesideMax = 4;
+constexpr Tunable<std::uint64_t> kFramesHeldMax{"checkpoint_blocking_frames", 64};
+constexpr Tunable<int> kPassesBesideMax{"checkpoint_concurrent_passes", 4};
+constexpr Tunable<Duration> kRestartWait{"wal_restart_wait", milliseconds(20)};
 
 // After a failed sync nobody knows what of the file is on the disk, whatever the reason was.
 Status sync_for_good(env::File& file) {
@@ -38,7 +40,7 @@ Result<std::unique_ptr<Checkpointer>> Checkpointer::open(DatabaseFiles& files, S
                                                          storage::Manifest& manifest,
                                                          const DatabaseOptions& options) {
   std::unique_ptr<Checkpointer> self(
-      new Checkpointer(files, shared, manifest, options.restart_patience));
+      new Checkpointer(files, shared, manifest, options.restart_patience.value_or(kRestartWait())));
   TRY_ASSIGN(self->main_, files.open(kMainName));
   TRY_ASSIGN(self->wal_, files.open(kWalName));
   TRY_ASSIGN(self->copier_, Connection::open(files, options, Role::copier));
@@ -109,8 +111,8 @@ Status Checkpointer::store(const storage::DurableState& state) {
 Status Checkpointer::run_checkpoint(Checkpoint mode) {
   if (pinned_ && !LOCKSTEP_BUG(image_not_pinned)) return run_durable_point();
   TRY(usable());
-  const int passes = mode == Checkpoint::restart_wal ? kPassesBesideMax : 1;
-  for (int i = 0; i < passes && (i == 0 || frames_left() > kFramesHeldMax); ++i) {
+  const int passes = mode == Checkpoint::restart_wal ? kPassesBesideMax() : 1;
+  for (int i = 0; i < passes && (i == 0 || frames_left() > kFramesHeldMax()); ++i) {
     GateHold gate(shared_.gate);
     TRY_ASSIGN(const bool complete, pass(Hold::until_copying, gate));
     // A partial pass does not sync, and the writer should not wait for all that it has copied.
@@ -167,7 +169,10 @@ Result<bool> Checkpointer::pass(Hold hold, GateHold& gate) {
   std::uint64_t backfilled = 0;
   TRY(copy(fixed.state, gate, hold, backfilled));
   // A reader that still needs old pages makes it partial. The manifest stays right as it is.
-  if (backfilled < frames && !LOCKSTEP_BUG(partial_checkpoint_done)) return false;
+  if (backfilled < frames && !LOCKSTEP_BUG(partial_checkpoint_done)) {
+    LOCKSTEP_DEFENCE(checkpoint_left_partial);
+    return false;
+  }
   TRY(complete(fixed));
   return true;
 }

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "sql/checksum/page_sums.h"
 #include "sql/checksum/wal_format.h"
 #include "sql/engine/image_files.h"
@@ -99,7 +100,10 @@ Status store_in_manifest(env::Disk& disk, const storage::DurableState& state) {
 Status move_into_place(env::Disk& disk, const char* from, const char* to) {
   auto moved = disk.rename(from, to);
   // Legal: a crash came after this rename.
-  if (!moved && moved.error().code == Errc::not_found) return {};
+  if (!moved && moved.error().code == Errc::not_found) {
+    LOCKSTEP_DEFENCE(snapshot_installation_resumed);
+    return {};
+  }
   return moved;
 }
 

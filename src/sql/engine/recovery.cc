@@ -147,7 +147,7 @@ Result<WalContents> recover_files(DatabaseFiles& files, storage::Manifest& manif
   const std::uint64_t wanted = wal_bytes(state.wal_frames, state.page_bytes);
   if (found != wanted) TRY(wal->truncate(wanted));
   TRY(wal->sync());
-  files.guard().protect_wal(state.wal_frames);
+  files.guard().protect_recovered_wal(state.wal_frames);
   return contents;
 }
 

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 
+#include "base/instruments.h"
 #include "sql/limits/memory_budget.h"
 
 namespace lockstep::sql {
@@ -29,13 +30,13 @@ class ReadShare {
     return note(!on_trial_ || bytes <= grain_.step_bytes) && grants(bytes);
   }
   // count(*) visits a whole table in a single step.
-  void count_page() { note(!on_trial_ || ++pages_ <= kTrialPagesMax); }
+  void count_page() { note(!on_trial_ || ++pages_ <= pages_max_); }
   [[nodiscard]] bool has_failed_trial() const { return on_trial_ && was_short_; }
   // Whether memory was refused, or the trial has failed.
   [[nodiscard]] bool was_short() const { return was_short_; }
 
  private:
-  static constexpr unsigned kTrialPagesMax = 250;
+  static constexpr Tunable<unsigned> kTrialPagesMax{"short_read_pages", 250};
 
   bool note(bool is_granted) {
     was_short_ = was_short_ || !is_granted;
@@ -45,6 +46,7 @@ class ReadShare {
   const MemoryBudget::Grain grain_;
   const bool on_trial_;
   MemoryReservation reserved_;
+  const unsigned pages_max_ = kTrialPagesMax();
   unsigned pages_ = 0;
   bool was_short_ = false;
 };

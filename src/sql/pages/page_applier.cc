@@ -5,13 +5,14 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "wire/command.h"
 
 namespace lockstep::sql {
 namespace {
 
 // No further transaction joins a commit frame once this many pages are held in memory.
-constexpr std::size_t kSharedCommitPages = 1024;
+constexpr Tunable<std::size_t> kSharedCommitPages{"wal_shared_commit_pages", 1024};
 
 std::unexpected<Error> does_not_fit(LogIndex index, const std::string& why) {
   return fail(Errc::diverged, "entry " + to_string(index) + " cannot be applied: " + why);
@@ -52,6 +53,7 @@ Result<std::size_t> PageApplier::apply(std::span<const raft::Entry> entries) {
   TRY_ASSIGN(const std::optional<wire::PageEntry> decoded, pages_in(first));
   const bool begins = decoded && decoded->header.begins;
   if (run_ && (begins || first.term != run_->term) && !LOCKSTEP_BUG(abandoned_run_reused)) {
+    LOCKSTEP_DEFENCE(abandoned_transaction_discarded);
     wal_.discard();
     run_.reset();
   }
@@ -66,7 +68,7 @@ Result<std::size_t> PageApplier::apply_transactions(std::span<const raft::Entry>
   PageState state = applied_.state();
   PageMap changed;
   std::size_t count = 0;
-  for (; count < entries.size() && changed.size() < kSharedCommitPages; ++count) {
+  for (; count < entries.size() && changed.size() < kSharedCommitPages(); ++count) {
     const raft::Entry& entry = entries[count];
     const auto decoded = pages_in(entry);
     // What stops this loop is met again by the next call, as its first entry.

@@ -7,15 +7,16 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/checksum/wal_format.h"
 
 namespace lockstep::sql {
 namespace {
 
 constexpr std::uint32_t kWalVersion = 3'007'000;
-constexpr std::size_t kWalWriteBytes = std::size_t{256} << 10U;
+constexpr Tunable<std::size_t> kWalWriteBytes{"wal_write_bytes", std::size_t{256} << 10U};
 // A WAL that a large transaction has grown beyond this size is cut when it restarts.
-constexpr std::uint64_t kWalKeptBytes = std::uint64_t{256} << 20U;
+constexpr Tunable<std::uint64_t> kWalKeptBytes{"wal_kept_bytes", std::uint64_t{256} << 20U};
 
 // The layout of the wal-index, in 32-bit words. Region 0 starts with two copies of the header and
 // the checkpoint information. Every region then has the page of each frame, and a hash table.
@@ -79,7 +80,7 @@ std::uint32_t* WalWriter::region(std::size_t number) {
 bool WalWriter::restart() {
   if (header_.frames == 0 || !staged_.empty()) return false;
   std::uint32_t* const words = region(0);
-  if (load_shared(words + kBackfilledAt) != header_.frames || files_.guard().wal_is_protected())
+  if (load_shared(words + kBackfilledAt) != header_.frames || !files_.guard().admits_wal_restart())
     return false;
   if (!files_.locks().lock_slots(locks_, kFirstWalReader, kWalReaders, true)) return false;
   header_.frames = 0;
@@ -94,9 +95,9 @@ bool WalWriter::restart() {
 
 // New salts make every frame that is left in the file invalid.
 Status WalWriter::begin_file(std::string& out, WalSum& sum) {
-  if (file_bytes_ > kWalKeptBytes) {
-    TRY(wal_->truncate(kWalKeptBytes));
-    file_bytes_ = kWalKeptBytes;
+  if (file_bytes_ > kWalKeptBytes()) {
+    TRY(wal_->truncate(kWalKeptBytes()));
+    file_bytes_ = kWalKeptBytes();
   }
   header_.salts = std::bit_cast<std::array<char, 8>>(salts_.next());
   header_.is_big_endian = 0;
@@ -125,7 +126,7 @@ Status WalWriter::stage(const PageMap& pages, std::uint32_t commit_pages) {
     buffer_.append(header_.salts.data(), header_.salts.size());
     for (const std::uint32_t word : sum.words()) append_big32(word, buffer_);
     buffer_ += bytes_of(page);
-    if (left > 0 && buffer_.size() < kWalWriteBytes) continue;
+    if (left > 0 && buffer_.size() < kWalWriteBytes()) continue;
     TRY(wal_->write(offset, buffer_));
     offset += buffer_.size();
     file_bytes_ = std::max(file_bytes_, offset);

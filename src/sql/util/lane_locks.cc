@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/instruments.h"
+
 namespace lockstep::sql {
 
 GateHold::GateHold(WriterGate& gate) {
@@ -27,11 +29,21 @@ bool StateGuard::main_is_open() {
 void StateGuard::protect_wal(std::uint64_t frames) {
   const Held held(lock_);
   protected_frames_ = frames;
+  is_from_start_ = false;
 }
 
-bool StateGuard::wal_is_protected() {
+void StateGuard::protect_recovered_wal(std::uint64_t frames) {
   const Held held(lock_);
-  return protected_frames_ > 0;
+  protected_frames_ = frames;
+  is_from_start_ = true;
+}
+
+bool StateGuard::admits_wal_restart() {
+  const Held held(lock_);
+  if (protected_frames_ == 0) return true;
+  LOCKSTEP_DEFENCE(wal_restart_waits_for_manifest);
+  if (is_from_start_) LOCKSTEP_DEFENCE(wal_restart_waits_for_first_manifest);
+  return false;
 }
 
 void Interruption::begin(Duration timeout, Demand* demand) {

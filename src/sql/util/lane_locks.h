@@ -40,12 +40,16 @@ class StateGuard {
   [[nodiscard]] bool main_is_open();
   // The WAL must keep its first `frames` frames; 0: it may start again.
   void protect_wal(std::uint64_t frames);
-  [[nodiscard]] bool wal_is_protected();
+  // The same for the frames of the manifest that a start has found.
+  void protect_recovered_wal(std::uint64_t frames);
+  // The applier asks this when the main file has every frame.
+  [[nodiscard]] bool admits_wal_restart();
 
  private:
   Lock lock_;
   bool main_open_ = false;
   std::uint64_t protected_frames_ = 0;
+  bool is_from_start_ = false;  // No manifest has been stored since the start.
 };
 
 // Whether an answer is still wanted: a client that goes away ends what was done for it alone. Any

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "base/instruments.h"
+
 namespace lockstep::sql {
 
 Result<std::size_t> ReadAhead::read(env::File& file, std::uint64_t offset, std::span<char> into,
                                     std::uint64_t limit) {
-  constexpr std::uint64_t kAheadMax = 128u << 10;
+  constexpr Tunable<std::uint64_t> kAheadMax{"page_read_ahead_bytes", 128u << 10};
   // A scan steps over free pages and those of other trees. Reading a few of them in vain costs less
   // than a system call.
   constexpr std::uint64_t kGapMax = 13u << 10;
@@ -19,8 +21,8 @@ Result<std::size_t> ReadAhead::read(env::File& file, std::uint64_t offset, std::
   last_end_ = end;
   if (offset < begin_ || end > begin_ + bytes_.size()) {
     // No more than was of use, and a multiple of the size of this read.
-    const std::uint64_t room = goes_back ? kAheadMax : limit - std::min(limit, offset);
-    const std::uint64_t ahead = std::min({in_row_, kAheadMax, room}) / into.size() * into.size();
+    const std::uint64_t room = goes_back ? kAheadMax() : limit - std::min(limit, offset);
+    const std::uint64_t ahead = std::min({in_row_, kAheadMax(), room}) / into.size() * into.size();
     if (ahead <= into.size()) return file.read(offset, into);
     begin_ = goes_back ? end - std::min(end, ahead) : offset;
     bytes_.resize(goes_back ? end - begin_ : ahead);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
@@ -14,10 +15,10 @@ namespace {
 // Two values in place of a checksum.
 constexpr std::uint32_t kNotSpilled = 0;
 constexpr std::uint32_t kAllZeros = 1;
-constexpr std::size_t kSpillWriteBytes = std::size_t{256} << 10U;
+constexpr Tunable<std::size_t> kSpillWriteBytes{"scratch_write_bytes", std::size_t{256} << 10U};
 // Once a file has spilled, a small buffer is faster: it stays in the processor's cache, and the
 // allocator does not return it to the system after each spill.
-constexpr std::size_t kBlocksBetweenSpills = 256;
+constexpr Tunable<std::size_t> kBlocksBetweenSpills{"scratch_pages_between_spills", 256};
 
 std::uint32_t block_sum(std::uint64_t block, std::string_view bytes) {
   return std::max(static_cast<std::uint32_t>(hash64(bytes, block)), kAllZeros + 1);
@@ -112,7 +113,7 @@ Status ScratchFile::write(std::uint64_t offset, std::string_view bytes) {
     bytes.remove_prefix(part);
   }
   const std::size_t limit =
-      file_ == nullptr ? memory_blocks_ : std::min(memory_blocks_, kBlocksBetweenSpills);
+      file_ == nullptr ? memory_blocks_ : std::min(memory_blocks_, kBlocksBetweenSpills());
   return memory_.size() > limit ? spill() : Status();
 }
 
@@ -133,7 +134,7 @@ Status ScratchFile::spill() {
     const std::uint64_t first = end->first;
     run.clear();
     for (; end != memory_.end() && end->first == first + run.size() / kPageBytes &&
-           run.size() < kSpillWriteBytes && !is_all_zeros(end->second);
+           run.size() < kSpillWriteBytes() && !is_all_zeros(end->second);
          ++end)
       run += bytes_of(end->second);
     if (run.empty()) {

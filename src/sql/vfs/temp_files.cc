@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/vfs/read_ahead.h"
 #include "sql/vfs/scratch_file.h"
 #include "sql/vfs/vfs.h"
@@ -182,8 +183,8 @@ constexpr sqlite3_io_methods kTempMethods{.iVersion = 1,
 }  // namespace
 
 std::unique_ptr<env::File> new_scratch_file(DatabaseFiles& files) {
-  constexpr std::size_t kMemoryPages = 256;
-  return std::make_unique<ScratchFile>(files, kMemoryPages);
+  constexpr Tunable<std::size_t> kMemoryPages{"scratch_memory_pages", 256};
+  return std::make_unique<ScratchFile>(files, kMemoryPages());
 }
 
 Result<std::unique_ptr<env::File>> open_nameless(DatabaseFiles& files) {

@@ -2,11 +2,14 @@
 
 #include <utility>
 
+#include "base/instruments.h"
+
 namespace lockstep::storage {
 namespace {
 
-constexpr std::size_t kBatchesMax = 4;  // for as many followers that catch up at the same time
-constexpr std::size_t kCachedBatchBytesMax = 8u << 20;
+constexpr Tunable<std::size_t> kBatchesMax{
+    "log_cached_batches", 4};  // for as many followers that catch up at the same time
+constexpr Tunable<std::size_t> kCachedBatchBytesMax{"log_cached_batch_bytes", 8u << 20};
 
 }  // namespace
 
@@ -18,8 +21,8 @@ std::shared_ptr<const DecodedBatch> BatchCache::find(const BatchPlace& place) co
 }
 
 void BatchCache::keep(const BatchPlace& place, std::shared_ptr<const DecodedBatch> batch) {
-  if (batch->bytes.size() > kCachedBatchBytesMax || find(place)) return;
-  if (kept_.size() == kBatchesMax) kept_.pop_front();
+  if (batch->bytes.size() > kCachedBatchBytesMax() || find(place)) return;
+  if (kept_.size() == kBatchesMax()) kept_.pop_front();
   kept_.push_back({place.header.number, place.header.checksum, std::move(batch)});
 }
 

@@ -5,12 +5,13 @@
 
 #include "base/check.h"
 #include "base/hash_stream.h"
+#include "base/instruments.h"
 
 namespace lockstep::storage {
 namespace {
 
 // Of a long batch, in the system's cache: pages that it uses again cost less than new ones.
-constexpr std::uint64_t kCachedBytesMax = 2u << 20;
+constexpr Tunable<std::uint64_t> kCachedBytesMax{"log_page_cache_bytes", 2u << 20};
 
 // The bytes of a body, portion by portion.
 class Body {
@@ -76,7 +77,7 @@ Status BatchWriter::write(env::File& file, std::uint64_t offset, std::string lea
     portion.clear();
     body.fill(portion, std::min(bytes_ - at, portion_bytes_));
     if (written) written = file.write(offset + header_at + at, portion);
-    if (at % kCachedBytesMax < portion_bytes_) file.leave_to_disk(offset + header_at, at);
+    if (at % kCachedBytesMax() < portion_bytes_) file.leave_to_disk(offset + header_at, at);
   }
   const std::string header =
       encode_batch_header(before_, salt_, entries_, context_, body.checksum());

@@ -4,6 +4,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "storage/log/end_mark.h"
 #include "storage/log/log_replayer.h"
 
@@ -15,8 +16,11 @@ namespace lockstep::storage {
 bool Replayer::lost_here() const {
   const Segment& at = segment();
   if (stopped_by_ == Found::stranger || at.used_bytes < at.header.sealed) return true;
-  if (any_batch(bytes_, at.used_bytes + kBlockBytes, at.header.salt) || later_end_mark())
+  if (any_batch(bytes_, at.used_bytes + kBlockBytes, at.header.salt)) return true;
+  if (later_end_mark()) {
+    LOCKSTEP_DEFENCE(log_damage_proved_by_end_mark);
     return true;
+  }
   const SegmentHeader* next = next_header();
   return next != nullptr && next->chain.number > out_.map.chain().number;
 }

@@ -2,6 +2,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/instruments.h"
 #include "storage/log/log_format.h"
 #include "storage/log/log_replay.h"
 #include "storage/log/raft_log.h"
@@ -30,11 +31,13 @@ Result<std::string> rebuild(const BrokenBatch& broken, const std::vector<raft::E
   const auto header = decode_batch_header(bytes);
   // The header's checksum covers the body's: equal headers, equal batches.
   if (!header || header->checksum != broken.checksum ||
-      (broken.bytes && bytes.size() != *broken.bytes))
+      (broken.bytes && bytes.size() != *broken.bytes)) {
+    LOCKSTEP_DEFENCE(log_repair_rejects_other_entries);
     return fail(
         Errc::refused,
         "raft log: the received entries do not match the checksum of the damaged batch at index " +
             to_string(broken.first));
+  }
   return bytes;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "storage/log/end_mark.h"
 #include "storage/log/log_replayer.h"
 
@@ -251,6 +252,7 @@ Status Replayer::take_entries(const BatchHeader& header, const std::vector<Entry
 // left; only the salt, which nobody outside knows, proves that this segment's writer was here.
 void Replayer::note_tail() {
   if (stopped_by_ != Found::damage) return;
+  if (broken_) LOCKSTEP_DEFENCE(log_torn_batch_discarded);
   const auto here = std::string_view(bytes_).substr(segment().used_bytes);
   const bool salted = salt_of_batch(here) == segment().header.salt;
   out_.tail = Tail{.offset = segment().used_bytes,
@@ -277,6 +279,7 @@ Status rewrite_last_batch(const Replayed& replayed) {
   std::string on_disk(bytes.size(), '\0');
   const auto got = segment.file->read_afresh(place.offset, on_disk);
   if (got && on_disk == bytes) return {};
+  LOCKSTEP_DEFENCE(log_unsynced_batch_rewritten);
   return segment.file->write(place.offset, bytes);
 }
 

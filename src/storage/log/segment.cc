@@ -4,6 +4,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::storage {
 namespace {
@@ -12,7 +13,7 @@ constexpr std::string_view kPrefix = "log-";
 constexpr std::string_view kUnfinishedPrefix = "tmp.";
 constexpr std::string_view kDigits = "0123456789abcdef";
 constexpr std::size_t kDigitCount = 16;
-constexpr std::uint64_t kZeroChunk = 1u << 20;
+constexpr Tunable<std::uint64_t> kZeroChunk{"log_preallocation_write_bytes", 1u << 20};
 
 }  // namespace
 
@@ -46,7 +47,7 @@ Status synced(env::File& file) {
 }
 
 Status write_zeros(env::File& file, std::uint64_t from, std::uint64_t end) {
-  const std::string zeros(std::min(kZeroChunk, end - from), '\0');
+  const std::string zeros(std::min(kZeroChunk(), end - from), '\0');
   for (std::uint64_t at = from; at < end; at += zeros.size())
     TRY(file.write(at, std::string_view(zeros).substr(0, end - at)));
   return {};

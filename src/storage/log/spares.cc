@@ -1,9 +1,12 @@
 #include "storage/log/spares.h"
 
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::storage {
 namespace {
+
+constexpr Tunable<std::size_t> kSparesKept{"log_spare_segments", kSparesMax};
 
 constexpr std::string_view kSparePrefix = "tmp.spare-";
 
@@ -25,7 +28,7 @@ Result<std::vector<std::string>> Spares::adopt(const std::vector<std::string>& n
     CHECK(is_spare(name));
     TRY_ASSIGN(const auto file, disk_.open(name, env::OpenMode::existing));
     TRY_ASSIGN(const std::uint64_t bytes, file->size());
-    const bool fits = bytes == file_bytes_ && names_.size() < kSparesMax;
+    const bool fits = bytes == file_bytes_ && names_.size() < kSparesKept();
     (fits ? names_ : others).push_back(name);
   }
   return others;
@@ -41,14 +44,14 @@ std::optional<SpareAhead> Spares::wanted(std::uint64_t sequence) const {
 }
 
 Status Spares::add(const SpareAhead& spare) {
-  if (names_.size() >= kSparesMax) return disk_.remove(spare.name);
+  if (names_.size() >= kSparesKept()) return disk_.remove(spare.name);
   names_.push_back(spare.name);
   return {};
 }
 
 Status Spares::retire(const Segment& segment) {
   const std::string name = segment_name(segment.header.sequence);
-  if (segment.is_hollow || segment.file_bytes != file_bytes_ || names_.size() >= kSparesMax)
+  if (segment.is_hollow || segment.file_bytes != file_bytes_ || names_.size() >= kSparesKept())
     return disk_.remove(name);
   // Sequences are never given twice while spares exist, nor are these names.
   const std::string spare = std::string(kSparePrefix) + name;

@@ -228,7 +228,7 @@ TEST_F(OverlappingReads, an_old_transaction_delays_no_other_and_is_ended_at_the_
   begin_cluster();
   const node::StreamId old = open();
   ASSERT_EQ(run_all(old, {"BEGIN", kShortQuery}), "ok | 2");
-  world->run_for(node::kLongRead);
+  world->run_for(node::kLongReadAge());
   start_queries(leader_);
   keep_writing(20'000, milliseconds(20));
   ASSERT_TRUE(until([&] { return status(leader_).wal_bytes >= kWalLimit / 10 * 9; }));
@@ -248,8 +248,8 @@ TEST_F(OverlappingReads, a_stalled_checkpoint_holds_reads_only_until_the_drain_t
   world->run_for(seconds(7));
   is_stopping_ = true;
   world->run_for(seconds(5));
-  EXPECT_GT(longest_delay_[kLongQuery], node::kDrainTimeMax - kReadTime);
-  EXPECT_LT(longest_delay_[kLongQuery], node::kDrainTimeMax + kReadTime);
+  EXPECT_GT(longest_delay_[kLongQuery], node::drain_time_max() - kReadTime);
+  EXPECT_LT(longest_delay_[kLongQuery], node::drain_time_max() + kReadTime);
   EXPECT_TRUE(errors_.empty()) << *errors_.begin();
 }
 

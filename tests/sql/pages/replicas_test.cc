@@ -144,7 +144,7 @@ class Cluster {
                                              .overlay_pages = rng_.between(2, 40),
                                              .entry_bytes = rng_.between(5'000, 200'000),
                                              .entry_pages = rng_.between(3, 60),
-                                             .restart_patience = {}},
+                                             .restart_patience = Duration::zero()},
                              i);
     elect();
     propose({{.texts = {kSchema.begin(), kSchema.end()}}});

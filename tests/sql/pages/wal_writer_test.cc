@@ -44,7 +44,7 @@ class WalWriting : public testing::Test {
   std::string salts() const { return rig.disk.contents(kWalName)->substr(16, 8); }
   void checkpoint() { ASSERT_TRUE(rig.database->checkpoint(Checkpoint::restart_wal)); }
 
-  Rig rig{{.cache_pages = 10, .entry_pages = 100, .restart_patience = {}}};
+  Rig rig{{.cache_pages = 10, .entry_pages = 100, .restart_patience = Duration::zero()}};
 };
 
 TEST_F(WalWriting, sqlite_recovers_a_copy_of_the_wal) {

@@ -62,7 +62,7 @@ DatabaseOptions options_of(const Scenario& scenario, std::uint64_t start) {
   return {.seed = scenario.seed * 1000 + start,
           .foreign_keys = scenario.foreign_keys,
           .cache_pages = 8,
-          .restart_patience = {}};
+          .restart_patience = Duration::zero()};
 }
 
 Life::Life(const Scenario& scenario, HookDisk& disk, Database& database, Rng rng,
