@@ -228,7 +228,7 @@ void serve_at(Context& context, std::shared_ptr<const Destination>&& destination
 
 void serve(Context& context, Request&& request, Responder&& given, bool forwarded,
            std::optional<wire::AttemptId> attempt = {}) {
-  if (request.target.size() < kLongBody)
+  if (request.target.size() < kOffloadBytes())
     return serve_at(context, context.destinations.of(request.target), std::move(request),
                     std::move(given), forwarded, attempt);
   const auto target = std::make_shared<std::string>(std::move(request.target));

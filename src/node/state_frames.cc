@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/state.h"
 
 namespace lockstep::node {
@@ -14,10 +15,10 @@ namespace {
 // an idle cluster would never come so far. So its leader goes there by entries that do nothing,
 // some at a time: the member asks again.
 void lengthen_log(const raft::Core& core, Proposer& proposer, LogIndex wanted) {
-  constexpr std::uint64_t kAtOnce = 256;
+  constexpr Tunable<std::uint64_t> kAtOnce{"log_padding_entries", 256};
   const LogIndex last = core.last_index();
   if (core.role() == raft::Role::leader && core.commit() >= last && wanted > last)
-    proposer.pad_log(std::min(wanted - last, kAtOnce));
+    proposer.pad_log(std::min(wanted - last, kAtOnce()));
 }
 
 }  // namespace
@@ -167,8 +168,10 @@ void Node::State::heed(wire::Frame& frame, bool same) {
                       consensus.core().membership().has_replaced(frame.from, frame.since);
   if (former) {
     // Nor is it known by its address: who is asked for the place goes by the address in the ask.
-    if (!std::holds_alternative<wire::JoinAsk>(frame.body))
+    if (!std::holds_alternative<wire::JoinAsk>(frame.body)) {
+      LOCKSTEP_DEFENCE(member_former_ignored);
       return doorkeeper.turn_away_former(frame, *member);
+    }
     return FrameVisitor{*this, frame.from, frame.reply_to,
                         frame.cluster}(std::get<wire::JoinAsk>(frame.body));
   }

@@ -4,12 +4,13 @@
 
 #include "base/bugs.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "node/state.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kTouchLost = seconds(5);
+constexpr Tunable<Duration> kTouchLost{"ready_contact_timeout", seconds(5)};
 
 }  // namespace
 
@@ -85,10 +86,10 @@ std::optional<LogIndex> Node::State::stalled_behind() const {
 // It leads or hears who leads, and its disk takes what it is told.
 bool Node::State::is_in_touch() const {
   const auto& core = consensus.core();
-  if (!core.leader() || consensus.disk_waits() >= kTouchLost) return false;
+  if (!core.leader() || consensus.disk_waits() >= kTouchLost()) return false;
   if (core.role() == raft::Role::leader) return true;
   const auto contact = core.leader_contact();
-  return contact && env.clock.now() - *contact < kTouchLost;
+  return contact && env.clock.now() - *contact < kTouchLost();
 }
 
 // A member's API address is in the log; what it said since may be newer.
@@ -246,8 +247,8 @@ std::string Node::State::waits_for() const {
              why;
     return "a leader" + silent + (silent.empty() ? "" : ")") + why;
   }
-  if (consensus.disk_waits() >= kTouchLost)
-    return "a Raft log write that has been pending for at least " + to_string(kTouchLost) +
+  if (consensus.disk_waits() >= kTouchLost())
+    return "a Raft log write that has been pending for at least " + to_string(kTouchLost()) +
            " (stalled disk or out of memory)";
   if (!is_in_touch()) return "contact from the leader, node " + core.leader()->value;
   if (consensus.identity().is_recovering())
@@ -262,8 +263,8 @@ std::string Node::State::waits_for() const {
                      " to be applied; the applied index is " + to_string(applier.applied());
   if (const auto ahead = stalled_behind())
     return "entry " + to_string(applier.applied().next()) +
-           " to be applied: this node has applied nothing for at least " + to_string(kStallLimit) +
-           " while the leader has reached index " + to_string(*ahead) +
+           " to be applied: this node has applied nothing for at least " +
+           to_string(kStallLimit()) + " while the leader has reached index " + to_string(*ahead) +
            " (stalled disk or slow network)";
   if (proposer.is_refreshing())
     return "a check of the indexes on expressions, which another version of SQLite has written";

@@ -1,6 +1,7 @@
 // Elections: pre-vote (9.6), votes (3.4, 3.6.1), and the leader stickiness of 4.2.3.
 #include <iterator>
 
+#include "base/instruments.h"
 #include "raft/state.h"
 
 namespace lockstep::raft {
@@ -60,8 +61,9 @@ bool Core::State::is_fresh(const Position& last) const {
 
 void Core::State::on_pre_vote_ask(const Message& message, const VoteAsk& ask, Effects& out) {
   // Changes nothing here, not even the term: the asker has not campaigned, and may never.
-  const bool granted =
-      message.term > hard_.term && !hears_a_leader() && is_fresh(ask.last) && !is_fenced();
+  const bool is_eligible = message.term > hard_.term && !hears_a_leader() && is_fresh(ask.last);
+  const bool granted = is_eligible && !is_fenced();
+  if (is_eligible && !granted) LOCKSTEP_DEFENCE(raft_fenced_vote_refused);
   if (LOCKSTEP_BUG(pre_vote_frees_vote) && granted && role_ == Role::follower && !grant_owed_)
     set_hard({.term = hard_.term, .vote = std::nullopt}, out);
   send(out, message.from, VoteReply{.pre_vote = true, .granted = granted});
@@ -72,7 +74,9 @@ void Core::State::on_vote_ask(const Message& message, const VoteAsk& ask, Effect
   const bool free = !hard_.vote || *hard_.vote == message.from || LOCKSTEP_BUG(votes_twice);
   // Whose leader is known in this term has nothing to decide any more.
   const bool open = !leader_ && role_ != Role::candidate;
-  if (!current || !free || !open || !is_fresh(ask.last) || is_fenced()) {
+  const bool is_eligible = current && free && open && is_fresh(ask.last);
+  if (!is_eligible || is_fenced()) {
+    if (is_eligible) LOCKSTEP_DEFENCE(raft_fenced_vote_refused);
     send(out, message.from, VoteReply{.pre_vote = false, .granted = false});
     return;
   }
@@ -108,7 +112,11 @@ void Core::State::on_vote_reply(const Message& message, const VoteReply& reply, 
   // A pre-vote comes with the term of its sender, which may be behind; a vote is for one term only.
   const bool counts =
       reply.pre_vote || message.term == hard_.term || LOCKSTEP_BUG(stale_vote_counted);
-  if (!counts || !has_vote(message.from)) return;
+  if (!has_vote(message.from)) return;
+  if (!counts) {
+    LOCKSTEP_DEFENCE(raft_stale_vote_ignored);
+    return;
+  }
   votes_.insert(message.from);
   count_votes(out);
 }

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <functional>
 
+#include "base/instruments.h"
 #include "raft/state.h"
 
 namespace lockstep::raft {
@@ -67,6 +68,7 @@ void Core::State::suspect(const NodeId& from, Progress& progress, const AppendRe
   progress.forget(++newest);
   progress.want_notice();
   if (!votes) return;  // Legal: nothing was promised on it.
+  LOCKSTEP_DEFENCE(raft_rolled_back_voter_discounted);
   leading_->fallen.try_emplace(from, Position{last, log_.term_at(last).value_or(Term{})});
   out.status_changed = true;
 }
@@ -143,7 +145,10 @@ void Core::State::advance_commit(Effects& out) {
   const LogIndex reached = LOCKSTEP_BUG(slow_follower_blocks) ? std::ranges::min(matches) : *nth;
   if (reached <= commit_) return;
   // Counting replicas proves nothing for entries of older terms (Figure 8, 5.4.2 of the paper).
-  if (log_.term_at(reached) != hard_.term && !LOCKSTEP_BUG(commit_older_term)) return;
+  if (log_.term_at(reached) != hard_.term && !LOCKSTEP_BUG(commit_older_term)) {
+    LOCKSTEP_DEFENCE(raft_old_term_not_committed);
+    return;
+  }
   set_commit(reached);
   resign_if_removed(out);
   if (leading_) start_round(out);

@@ -5,20 +5,22 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/instruments.h"
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
 
-// The limits of "Stop a node" in docs/operations/cluster.md.
-constexpr Duration kStopQuietLimit = milliseconds(500);
-constexpr Duration kStopTransactionsLimit = seconds(10);
-constexpr Duration kStopTransferLimit = seconds(2);
-constexpr Duration kStopQueueLimit = seconds(5);
-constexpr Duration kStopLeaveLimit = seconds(10);
-constexpr Duration kStopRequestsLimit = seconds(1);
+// The limits of "Stop a node" in docs/operations/cluster.md. They share only their names with
+// the product's tunables, so a wrong production value is found.
+constexpr Tunable<Duration> kStopQuietLimit{"stop_quiet_timeout", milliseconds(500)};
+constexpr Tunable<Duration> kStopTransactionsLimit{"stop_transactions_timeout", seconds(10)};
+constexpr Tunable<Duration> kStopTransferLimit{"stop_transfer_timeout", seconds(2)};
+constexpr Tunable<Duration> kStopQueueLimit{"stop_queue_timeout", seconds(5)};
+constexpr Tunable<Duration> kStopLeaveLimit{"stop_leave_timeout", seconds(10)};
+constexpr Tunable<Duration> kStopRequestsLimit{"stop_drain_timeout", seconds(1)};
 constexpr Duration kStopArchiveLimit = seconds(11);
-constexpr Duration kStopSnapshotLimit = seconds(5);
+constexpr Tunable<Duration> kStopSnapshotLimit{"stop_snapshot_timeout", seconds(5)};
 constexpr Duration kLateTimers = milliseconds(50);
 // A node looks for the end of its recovery every 100 ms, and for its removal every second.
 constexpr Duration kRenameDelayMax = milliseconds(100) + kLateTimers;
@@ -153,10 +155,10 @@ void LifeOracle::watch_duration(const Machine& machine) {
 
 void LifeOracle::check_duration(const Machine& machine) {
   const Process& process = processes_[machine.number()];
-  Duration limit = options_.shutdown_delay + kStopQuietLimit + kStopTransactionsLimit +
-                   kStopTransferLimit + kStopQueueLimit + kStopRequestsLimit + kStopSnapshotLimit +
-                   kLateTimers;
-  if (process.on_left) limit += kStopLeaveLimit;
+  Duration limit = options_.shutdown_delay + kStopQuietLimit() + kStopTransactionsLimit() +
+                   kStopTransferLimit() + kStopQueueLimit() + kStopRequestsLimit() +
+                   kStopSnapshotLimit() + kLateTimers;
+  if (process.on_left) limit += kStopLeaveLimit();
   if (process.stop->check_archive) limit += kStopArchiveLimit;
   const Duration took = machine.active_time() - process.stop->began_active;
   violations_.judged("graceful stop too slow");
@@ -191,7 +193,7 @@ void LifeOracle::check_queue(const Machine& machine, const Stop& stop) {
   const std::uint64_t lost = machine.write_queue().status().requests;
   const Duration waited = machine.clock().now() - stop.began;
   violations_.judged("graceful stop lost queued writes");
-  if (lost > 0 && waited < kStopQueueLimit)
+  if (lost > 0 && waited < kStopQueueLimit())
     report(machine, "graceful stop lost queued writes",
            fmt::format("exits after {} ms with {} queued writes", waited / milliseconds(1), lost));
   if (lost > stop.losses_logged)
@@ -204,7 +206,7 @@ void LifeOracle::check_leadership(const Machine& machine, const Stop& stop) {
   if (!stop.led) return;
   const Duration waited = machine.clock().now() - stop.began;
   violations_.judged("graceful stop kept leadership");
-  if (leadership_over_voters(machine) == stop.led && waited < kStopTransferLimit)
+  if (leadership_over_voters(machine) == stop.led && waited < kStopTransferLimit())
     report(machine, "graceful stop kept leadership",
            fmt::format("exits after {} ms, still as the leader of term {}",
                        waited / milliseconds(1), stop.led->first.value));
@@ -215,7 +217,7 @@ void LifeOracle::check_requests(const Machine& machine, const Stop& stop) {
       std::max(machine.last_request_at(), stop.began_active) - stop.began_active;
   const Duration waited = machine.clock().now() - stop.began - until_last_request;
   violations_.judged("graceful stop cut a request");
-  if (machine.requests_in_progress() > 0 && waited < kStopRequestsLimit)
+  if (machine.requests_in_progress() > 0 && waited < kStopRequestsLimit())
     report(machine, "graceful stop cut a request",
            fmt::format("exits with {} requests in progress, for which it has waited {} ms",
                        machine.requests_in_progress(), waited / milliseconds(1)));

@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 
+#include "base/instruments.h"
+
 namespace lockstep::sim {
 namespace {
 
 constexpr Rule kReadinessWrong{"node readiness is wrong"};
 // The limits of "Readiness" in docs/operations/monitoring.md.
-constexpr Duration kUnreadyAfter = seconds(10);
+constexpr Tunable<Duration> kUnreadyAfter{"ready_stall_timeout", seconds(10)};
 constexpr Duration kUnreadyNoticedWithin = seconds(2);
 // It covers the interval between two looks, the delay of a message and the drift of a clock.
 constexpr Duration kReadinessSlack = seconds(1);
@@ -36,7 +38,7 @@ void ReadinessOracle::look(TimePoint now, const Machine& machine, const Machine*
   violations_.judged(kReadinessWrong);
   const TimePoint own = machine.clock().now();
   const Duration stalled = own - seen.behind_present.value_or(own);
-  if (is_ready && stalled > kUnreadyAfter + kUnreadyNoticedWithin + kReadinessSlack)
+  if (is_ready && stalled > kUnreadyAfter() + kUnreadyNoticedWithin + kReadinessSlack)
     return violations_.report(
         now, kReadinessWrong,
         fmt::format("{} is ready, although it has stayed at index {} for {} ms while the leader "
@@ -49,7 +51,7 @@ void ReadinessOracle::look(TimePoint now, const Machine& machine, const Machine*
   // A node is also unready without a leader, and while it cannot write its log.
   const bool has_cause = leader == nullptr || core.leader() != NodeId{leader->name()} ||
                          core.durable_index() < core.last_index() ||
-                         (!leads && behind >= kUnreadyAfter);
+                         (!leads && behind >= kUnreadyAfter());
   if (is_ready || has_cause) return seen.unexplained.reset();
   if (!seen.unexplained) seen.unexplained = own;
   if (own - *seen.unexplained <= kReadinessSlack) return;

@@ -4,6 +4,7 @@
 #include "api/json/json_request.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
@@ -12,7 +13,7 @@ constexpr Duration kDatabaseWait = seconds(1);
 // A node that has found its leader has mostly caught up a moment later: worth the wait to whoever
 // would otherwise ask again. Long enough for another election: a leader of two that was alone while
 // this node started again resigns just after it was found.
-constexpr Duration kCatchUpWait = milliseconds(1'500);
+constexpr Tunable<Duration> kCatchUpWait{"readyz_catch_up_timeout", milliseconds(1'500)};
 constexpr Duration kCatchUpLook = milliseconds(10);
 
 bool is_shutting_down(const Context& context) {
@@ -99,7 +100,7 @@ void answer_readyz(Context& context, ExchangePtr exchange, bool waits) {
   const bool catches_up = (waits || status.leader) && status.out_of_service.empty() &&
                           !status.ready && !is_shutting_down(context);
   if (catches_up && context.options.turns != nullptr && !exchange->client_left() &&
-      context.clock.now() - exchange->started < kCatchUpWait) {
+      context.clock.now() - exchange->started < kCatchUpWait()) {
     context.options.turns->at(
         context.clock.now() + kCatchUpLook,
         context.life.guard([&context, exchange = std::move(exchange)]() mutable {

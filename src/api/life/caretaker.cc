@@ -1,6 +1,7 @@
 #include "api/life/caretaker.h"
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 #include <algorithm>
 #include <utility>
@@ -8,7 +9,7 @@
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kMemberCheckInterval = seconds(1);
+constexpr Tunable<Duration> kMemberCheckInterval{"member_check_interval", seconds(1)};
 
 }  // namespace
 
@@ -24,7 +25,7 @@ void Caretaker::after(Duration delay, void (Caretaker::*task)()) {
 }
 
 void Caretaker::check_members() {
-  after(kMemberCheckInterval, &Caretaker::check_members);
+  after(kMemberCheckInterval(), &Caretaker::check_members);
   const node::NodeStatus status = node_.status();
   const auto last_contact = [this](const NodeId& id) { return node_.core().last_contact(id); };
   const auto silent = reaper_.look(status, last_contact, env_.clock.now());

@@ -6,6 +6,8 @@
 #include "api/json/json_response.h"
 #include "api/request/access.h"
 #include "base/bugs.h"
+#include "base/duration.h"
+#include "base/instruments.h"
 #include "node/archive/target.h"
 #include "node/stream/streams.h"
 
@@ -13,14 +15,14 @@ namespace lockstep::api {
 
 namespace {
 
-constexpr Duration kQuietPeriod = milliseconds(100);
-constexpr Duration kLeaderPoll = milliseconds(10);
-constexpr Duration kConditionPoll = milliseconds(10);
-constexpr Duration kTransferPause = milliseconds(50);
-constexpr unsigned kLeaveAttempts = 5;
-constexpr Duration kLeavePause = milliseconds(250);
-constexpr Duration kLeaveAnswerLimit = seconds(5);
-constexpr Duration kLeaveLimit = seconds(10);
+constexpr Tunable<Duration> kQuietPeriod{"stop_quiet_period", milliseconds(100)};
+constexpr Tunable<Duration> kLeaderPoll{"stop_leader_poll", milliseconds(10)};
+constexpr Tunable<Duration> kConditionPoll{"stop_condition_poll", milliseconds(10)};
+constexpr Tunable<Duration> kTransferPause{"stop_transfer_pause", milliseconds(50)};
+constexpr Tunable<unsigned> kLeaveAttempts{"stop_leave_attempts", 5};
+constexpr Tunable<Duration> kLeavePause{"stop_leave_pause", milliseconds(250)};
+constexpr Tunable<Duration> kLeaveAnswerLimit{"stop_leave_response_timeout", seconds(5)};
+constexpr Tunable<Duration> kLeaveLimit{"stop_leave_timeout", seconds(10)};
 
 bool has_other_voters(const node::NodeStatus& status) {
   return std::ranges::any_of(status.members, [&](const node::PeerStatus& peer) {
@@ -106,7 +108,7 @@ void GracefulStop::flush_queue() {
 }
 
 void GracefulStop::await_quiet(LogIndex last) {
-  turns_.at(clock_.now() + kQuietPeriod, life_.guard([this, last, step = step_] {
+  turns_.at(clock_.now() + kQuietPeriod(), life_.guard([this, last, step = step_] {
     if (over(step)) return;
     if (node_() == nullptr) return go_on_();
     const LogIndex now = node_()->status().last_index;
@@ -131,7 +133,7 @@ std::function<void()> GracefulStop::next(Duration limit, Step step) {
 
 void GracefulStop::go_on_when(std::function<bool()> condition) {
   if (condition()) return go_on_();
-  turns_.at(clock_.now() + kConditionPoll,
+  turns_.at(clock_.now() + kConditionPoll(),
             life_.guard([this, step = step_, condition = std::move(condition)]() mutable {
               if (!over(step)) go_on_when(std::move(condition));
             }));
@@ -151,6 +153,7 @@ void GracefulStop::await_transactions(Count count, Step then) {
   const std::size_t open = count_with(count);
   if (open == 0 || LOCKSTEP_BUG(stop_ends_transactions)) return (this->*then)();
   if (limit <= Duration::zero()) return end_transaction_wait();
+  LOCKSTEP_DEFENCE(stop_waits_for_transaction);
   log_.write(LogLevel::info, "node",
              "waiting up to " + std::to_string(limit / milliseconds(1)) + " ms for " +
                  std::to_string(open) + " open transaction(s) before shutdown");
@@ -164,8 +167,8 @@ void GracefulStop::end_transaction_wait() {
   if (open > 0 && waited_for_transactions_ >= options_.transactions_limit)
     log_.write(LogLevel::warning, "node",
                std::to_string(open) + " transaction(s) did not finish within " +
-                   std::to_string(options_.transactions_limit / seconds(1)) +
-                   " s and may be rolled back by the shutdown; their clients must run them again");
+                   to_string(options_.transactions_limit) +
+                   " and may be rolled back by the shutdown; their clients must run them again");
   (this->*wait_.then)();
 }
 
@@ -214,7 +217,7 @@ void GracefulStop::try_to_step_down() {
     if (status || status.error().code == Errc::not_leader) return await_leader();
     log_.write(LogLevel::info, "node", "leadership transfer failed: " + status.error().text);
     if (status.error().code == Errc::invalid) return go_on_();
-    turns_.at(clock_.now() + kTransferPause, life_.guard([this, step] {
+    turns_.at(clock_.now() + kTransferPause(), life_.guard([this, step] {
       if (!over(step)) try_to_step_down();
     }));
   }));
@@ -228,7 +231,7 @@ void GracefulStop::await_leader() {
     log_.write(LogLevel::info, "node", "node " + leader->value + " leads now");
     return go_on_();
   }
-  turns_.at(clock_.now() + kLeaderPoll, life_.guard([this, step = step_] {
+  turns_.at(clock_.now() + kLeaderPoll(), life_.guard([this, step = step_] {
     if (!over(step)) await_leader();
   }));
 }
@@ -258,7 +261,7 @@ void GracefulStop::leave() {
   if (!options_.leave_cluster || node_() == nullptr) return drain();
   log_.write(LogLevel::info, "node", "leaving the cluster");
   outcome_ = fail(Errc::timeout, "this node could not be removed from the cluster in time");
-  go_on_ = next(kLeaveLimit, &GracefulStop::drain);
+  go_on_ = next(kLeaveLimit(), &GracefulStop::drain);
   try_to_leave();
 }
 
@@ -272,7 +275,7 @@ void GracefulStop::try_to_leave() {
                                life_.guard([this, step](const Status& done) {
                                  if (!over(step)) left(done);
                                }));
-  node->forward(remove_request(status.self, options_.user), kLeaveAnswerLimit,
+  node->forward(remove_request(status.self, options_.user), kLeaveAnswerLimit(),
                 life_.guard([this, step](const Result<wire::ForwardReply>& reply) {
                   if (!over(step)) left(removal_of(reply));
                 }));
@@ -288,8 +291,8 @@ void GracefulStop::left(const Status& status) {
   outcome_ = fail(status.error().code,
                   "this node could not be removed from the cluster: " + status.error().text);
   const bool final = status.error().code == Errc::invalid;
-  if (final || ++attempts_ >= kLeaveAttempts) return go_on_();
-  turns_.at(clock_.now() + kLeavePause, life_.guard([this, step = step_] {
+  if (final || ++attempts_ >= kLeaveAttempts()) return go_on_();
+  turns_.at(clock_.now() + kLeavePause(), life_.guard([this, step = step_] {
     if (!over(step)) try_to_leave();
   }));
 }
@@ -299,7 +302,10 @@ void GracefulStop::drain() {
   if (LOCKSTEP_BUG(stop_cuts_requests)) return go_on_();
   drain_requests_(life_.guard([this, step = step_] {
     are_clients_drained_ = true;
-    if (!over(step)) go_on_when([this] { return !serves_peers_(); });
+    if (over(step)) return;
+    if (!serves_peers_()) return go_on_();
+    LOCKSTEP_DEFENCE(stop_waits_for_peer_request);
+    go_on_when([this] { return !serves_peers_(); });
   }));
 }
 

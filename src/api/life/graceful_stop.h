@@ -24,6 +24,7 @@
 #include <string>
 
 #include "api/request/write_queue.h"
+#include "base/instruments.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "base/time.h"
@@ -33,6 +34,16 @@
 #include "node/node.h"
 
 namespace lockstep::api {
+
+// The defaults of GracefulStop::Options.
+inline constexpr Tunable<Duration> kStopQuietTimeout{"stop_quiet_timeout", milliseconds(500)};
+inline constexpr Tunable<Duration> kStopTransactionsTimeout{"stop_transactions_timeout",
+                                                            seconds(10)};
+inline constexpr Tunable<Duration> kStopIdleTransactionAge{"stop_idle_transaction_age", seconds(2)};
+inline constexpr Tunable<Duration> kStopTransferTimeout{"stop_transfer_timeout", seconds(2)};
+inline constexpr Tunable<Duration> kStopDrainTimeout{"stop_drain_timeout", seconds(1)};
+inline constexpr Tunable<Duration> kStopSnapshotTimeout{"stop_snapshot_timeout", seconds(5)};
+inline constexpr Tunable<Duration> kStopQueueTimeout{"stop_queue_timeout", seconds(5)};
 
 class GracefulStop {
  public:
@@ -51,15 +62,15 @@ class GracefulStop {
     bool leave_cluster = false;
     std::string user = {};  // The user who asks for the removal. May be empty.
     Duration delay{};
-    Duration quiet_limit = milliseconds(500);
-    Duration transactions_limit = seconds(10);  // For steps 1, 3, 5 and 8 together.
+    Duration quiet_limit = kStopQuietTimeout();
+    Duration transactions_limit = kStopTransactionsTimeout();  // For steps 1, 3, 5 and 8 together.
     // The stop does not wait for a transaction whose client has been silent for this long.
-    Duration idle_limit = seconds(2);
-    Duration step_down_limit = seconds(2);
-    Duration drain_limit = seconds(1);
-    Duration snapshot_limit = seconds(5);
+    Duration idle_limit = kStopIdleTransactionAge();
+    Duration step_down_limit = kStopTransferTimeout();
+    Duration drain_limit = kStopDrainTimeout();
+    Duration snapshot_limit = kStopSnapshotTimeout();
     std::shared_ptr<WriteQueue> write_queue = nullptr;  // May be null.
-    Duration queue_limit = seconds(5);
+    Duration queue_limit = kStopQueueTimeout();
     node::ArchiveTarget* archive = nullptr;  // It is null without -archive.
   };
   GracefulStop(Parts parts, Options options);

@@ -12,6 +12,7 @@
 #include "api/life/recovery_file.h"
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/health/repair.h"
 #include "node/stream/streams.h"
 #include "storage/inventory.h"
@@ -20,8 +21,8 @@
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kFullDiskPause = seconds(2);
-constexpr Duration kRecoveryPollInterval = milliseconds(100);
+constexpr Tunable<Duration> kFullDiskPause{"reopen_full_disk_pause", seconds(2)};
+constexpr Tunable<Duration> kRecoveryPollInterval{"recovery_poll_interval", milliseconds(100)};
 // A single-node cluster learns within this time whether its -join list names another cluster.
 constexpr Duration kForeignClusterCheck = seconds(3);
 // Members that have all moved may be started one after another.
@@ -251,7 +252,7 @@ void NodeSupervisor::open_failed(const Error& error) {
   if (!waits) return exit_with(error);
   process_.log.write(LogLevel::error, "node",
                      "waiting for free disk space to reopen the database: " + error.text);
-  process_.turns.at(process_.clock.now() + kFullDiskPause, incarnation_->guard([this, error] {
+  process_.turns.at(process_.clock.now() + kFullDiskPause(), incarnation_->guard([this, error] {
     reopen({node::End::Kind::failed, error});
   }));
 }
@@ -317,7 +318,10 @@ void NodeSupervisor::start_node() {
   if (options_.life.stop_when_removed)
     care.removed = [this] { stop("stopping: this node was removed from the cluster", false); };
   handler_ = std::make_unique<Handler>(*node_, process_.clock, std::move(options));
-  if (is_stopping()) node_->streams().set_stopping();
+  if (is_stopping()) {
+    LOCKSTEP_DEFENCE(stop_reopens_node);
+    node_->streams().set_stopping();
+  }
   node_->start(std::bind_front(&NodeSupervisor::serve_forwarded, this),
                incarnation_->guard([this](const node::End& end) {
                  process_.turns.post(incarnation_->guard([this, end] { node_ended(end); }));
@@ -363,7 +367,7 @@ void NodeSupervisor::node_ended(const node::End& end) {
 void NodeSupervisor::finish_recovery() {
   if (!recovery_ || is_stopping()) return;
   if (!is_recovered(node_->status())) {
-    runtime_->turns().at(process_.clock.now() + kRecoveryPollInterval,
+    runtime_->turns().at(process_.clock.now() + kRecoveryPollInterval(),
                          [this] { finish_recovery(); });
     return;
   }

@@ -7,11 +7,14 @@
 #include <utility>
 
 #include "api/request/context.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 
-// A body of this length is not parsed or copied in a turn.
+// The largest body of a route that does not offload its work.
 inline constexpr std::size_t kLongBody = 64u << 10;
+// A body of this length is not parsed or copied on the event loop.
+inline constexpr Tunable<std::size_t> kOffloadBytes{"request_offload_bytes", kLongBody};
 
 // Calls done(work()): inside the call, or, if it `is_long`, `work` on a lane, where what it owns is
 // destroyed, and `done` in a later turn unless the handler has gone. Turns.
@@ -28,7 +31,7 @@ void work_then(Context& context, bool is_long, Work work, Done done) {
 // long body is lent.
 template <class Work, class Next>
 void with_body(Context& context, ExchangePtr exchange, Work work, Next next) {
-  if (exchange->request.body.size() < kLongBody) {
+  if (exchange->request.body.size() < kOffloadBytes()) {
     auto made = work(exchange->request.body);
     return next(std::move(exchange), std::move(made));
   }

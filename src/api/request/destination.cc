@@ -2,11 +2,12 @@
 
 #include "api/http/url.h"
 #include "api/request/routes.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr std::size_t kKnownBytesMax = 256;
+constexpr Tunable<std::size_t> kKnownBytesMax{"route_cache_target_bytes", 256};
 
 Destination parse(std::string_view text) {
   auto target = parse_target(text);
@@ -26,7 +27,7 @@ std::shared_ptr<const Destination> Destinations::of(std::string_view target) {
   auto found = destination_of(target);
   // With a statement or an index in it there is another one each time.
   const bool comes_again = found->params && !found->params->q && found->params->min_index == 0;
-  if (comes_again && target.size() <= kKnownBytesMax) {
+  if (comes_again && target.size() <= kKnownBytesMax()) {
     known_[next_] = {.target = std::string(target), .destination = found};
     next_ = (next_ + 1) % known_.size();
   }

@@ -9,6 +9,7 @@
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "sql/answer_codec.h"
 
 namespace lockstep::api {
@@ -16,9 +17,9 @@ namespace {
 
 // A change of leader takes a few election timeouts; these waits add up to 1.6 seconds. A request
 // that survives a failover goes on for node::kLeaderWait instead.
-constexpr unsigned kAttemptsMax = 8;
-constexpr Duration kRetryDelay = milliseconds(50);
-constexpr Duration kRetryDelayMax = milliseconds(250);
+constexpr Tunable<unsigned> kAttemptsMax{"forward_attempts", 8};
+constexpr Tunable<Duration> kRetryDelay{"forward_retry_delay", milliseconds(50)};
+constexpr Tunable<Duration> kRetryDelayMax{"forward_retry_delay_max", milliseconds(250)};
 
 TimePoint deadline_of(const Exchange& exchange) {
   return exchange.started + exchange.params.timeout;
@@ -37,14 +38,14 @@ bool may_commit(const Exchange& exchange) {
 // The pause before the next try, or nullopt if there is none. The time without a leader and the
 // time for which a leader refuses the request are limited separately.
 std::optional<Duration> next_pause(const Context& context, Exchange& exchange) {
-  const Duration backoff = std::min(kRetryDelay * exchange.attempts, kRetryDelayMax);
+  const Duration backoff = std::min(kRetryDelay() * exchange.attempts, kRetryDelayMax());
   if (!survives_failover(context, exchange))
-    return exchange.attempts < kAttemptsMax ? std::optional(backoff) : std::nullopt;
+    return exchange.attempts < kAttemptsMax() ? std::optional(backoff) : std::nullopt;
   if (const auto leaderless = context.node.leaderless_for()) {
     exchange.attempts = 0;
     exchange.retrying_since.reset();
     if (*leaderless >= node::kLeaderWait || exchange.client_left()) return std::nullopt;
-    return kRetryDelay;
+    return kRetryDelay();
   }
   const TimePoint now = context.clock.now();
   if (!exchange.retrying_since) exchange.retrying_since = now;

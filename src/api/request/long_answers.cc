@@ -3,6 +3,7 @@
 #include "api/request/aside.h"
 #include "api/request/replies.h"
 #include "api/text/go_format.h"
+#include "base/instruments.h"
 #include "base/no_memory.h"
 #include "sql/long_result.h"
 
@@ -11,7 +12,7 @@ namespace {
 
 constexpr std::string_view kAppliedHeader = "x-lockstep-applied";
 constexpr std::string_view kEntryHeader = "x-lockstep-entry";
-constexpr std::uint64_t kCountedFrom = 256u << 10;
+constexpr Tunable<std::uint64_t> kCountedFrom{"response_metered_bytes", 256u << 10};
 constexpr char kNoMemory[] = "the results do not fit in the memory budget (-max-memory)";
 constexpr char kTooLong[] = "the results are too large to send";
 
@@ -87,7 +88,7 @@ void answer_without_rows(Exchange& exchange, Aside& aside, Error why) {
 
 // Nothing: there is no room. Few bytes are not counted, and neither is anything without a budget.
 std::optional<std::shared_ptr<void>> room_for(const Context& context, std::uint64_t bytes) {
-  if (bytes < kCountedFrom || !context.options.take_memory) return nullptr;
+  if (bytes < kCountedFrom() || !context.options.take_memory) return nullptr;
   auto memory = context.options.take_memory(bytes, MemoryFor::answer);
   return memory ? std::optional(std::move(memory)) : std::nullopt;
 }

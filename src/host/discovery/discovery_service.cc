@@ -86,8 +86,8 @@ void DiscoveryService::overwrite(env::LeaderRecord record, std::function<void(St
 std::string DiscoveryService::status() const {
   boost::json::object json{{"mode", mode_}};
   if (key_) {
-    json["register_interval"] = node::kKeyRequestPause.count();
-    json["report_interval"] = node::kRepublishInterval.count();
+    json["register_interval"] = node::kKeyRequestPause().count();
+    json["report_interval"] = node::kRepublishInterval().count();
   } else if (dns_.service.empty()) {
     json["name"] = dns_.name;
     json["port"] = dns_.port;

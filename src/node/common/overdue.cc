@@ -2,11 +2,13 @@
 
 #include <utility>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kOverdueAfter = seconds(10);
-constexpr Duration kRemindAfter = seconds(60);
+constexpr Tunable<Duration> kOverdueAfter{"slow_wait_log_delay", seconds(10)};
+constexpr Tunable<Duration> kRemindAfter{"slow_wait_log_interval", seconds(60)};
 
 }  // namespace
 
@@ -15,9 +17,9 @@ Overdue::Overdue(const env::Env& env, std::string module)
 
 void Overdue::waits(const std::string& what) {
   const TimePoint now = clock_.now();
-  if (!say_at_) say_at_ = now + kOverdueAfter;
+  if (!say_at_) say_at_ = now + kOverdueAfter();
   if (now < *say_at_) return;
-  say_at_ = now + kRemindAfter;
+  say_at_ = now + kRemindAfter();
   log_.write(LogLevel::warning, module_, what);
 }
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/common/settings.h"
 #include "wire/frames.h"
 
@@ -29,10 +30,10 @@ namespace {
 // A disk may be as slow as this, and works.
 constexpr std::uint64_t kSlowDiskBytesPerMs = 10'000;
 // Larger entries gain little from sharing a sync or a message.
-constexpr std::uint64_t kDeferredBytesMax = std::uint64_t{64} << 10U;
+constexpr Tunable<std::uint64_t> kDeferredBytesMax{"raft_deferred_bytes", std::uint64_t{64} << 10U};
 // The executor stops at 32 unapplied entries, and should have work while these replicate.
-constexpr std::size_t kDeferredEntriesMax = 16;
-constexpr Duration kDeferralMax = milliseconds(2);
+constexpr Tunable<std::size_t> kDeferredEntriesMax{"raft_deferred_entries", 16};
+constexpr Tunable<Duration> kDeferralMax{"raft_deferral_timeout", milliseconds(2)};
 
 }  // namespace
 
@@ -59,7 +60,7 @@ Consensus::Consensus(const ClusterIdentity::Stored& stored, env::Env env, Option
                .space = [this](bool space) { listener_.space(space); },
                .failed = [this](Error error) { listener_.failed(std::move(error)); }}),
       listener_(std::move(listener)),
-      deferred_bytes_max_(std::min(kDeferredBytesMax, options.raft.message_bytes_max)),
+      deferred_bytes_max_(std::min(kDeferredBytesMax(), options.raft.message_bytes_max)),
       // As many as the core has under way: a follower must not catch up more slowly because what it
       // lacks is on the disk.
       fetches_max_(std::max<std::uint64_t>(
@@ -113,7 +114,7 @@ std::expected<raft::Position, raft::Refusal> Consensus::propose(raft::EntryKind 
                                                                 Blob payload) {
   const bool fits = deferred_.bytes + payload.size() <= deferred_bytes_max_;
   const bool waits = std::exchange(defers_next_, false) && fits &&
-                     deferred_.writes.size() + 1 < kDeferredEntriesMax;
+                     deferred_.writes.size() + 1 < kDeferredEntriesMax();
   std::expected<raft::Position, raft::Refusal> outcome;
   step([&](TimePoint now, raft::Effects& out) {
     core_.propose(now, {{.id = 0, .payload = std::move(payload), .kind = kind}}, out);
@@ -132,7 +133,7 @@ std::expected<raft::Position, raft::Refusal> Consensus::propose(raft::EntryKind 
 void Consensus::defer(raft::Effects& effects) {
   if (deferred_.empty())
     deferral_timer_ =
-        env_.turns.at(env_.clock.now() + kDeferralMax, life_.guard([this] { flush_deferred(); }));
+        env_.turns.at(env_.clock.now() + kDeferralMax(), life_.guard([this] { flush_deferred(); }));
   cache_.follow(effects.write.value());
   deferred_.take(effects);
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
@@ -10,7 +11,7 @@ namespace {
 // What an entry costs in memory beside its payload, roughly.
 constexpr std::uint64_t kEntryOverhead = 96;
 // Entries that are not applied yet may take this multiple of the bound.
-constexpr std::uint64_t kUnappliedFactor = 4;
+constexpr Tunable<std::uint64_t> kUnappliedFactor{"entry_cache_unapplied_factor", 4};
 
 std::uint64_t cost(const raft::Entry& entry) {
   return entry.payload.size() + kEntryOverhead;
@@ -60,7 +61,7 @@ void EntryCache::trim(LogIndex applied) {
 }
 
 void EntryCache::shed(LogIndex durable) {
-  while (bytes_ > kUnappliedFactor * bytes_max_ && !entries_.empty() &&
+  while (bytes_ > kUnappliedFactor() * bytes_max_ && !entries_.empty() &&
          entries_.front().index <= durable)
     pop_front();
 }

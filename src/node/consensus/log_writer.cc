@@ -3,14 +3,15 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/instruments.h"
 #include "storage/log/end_mark.h"
 #include "storage/log/log_format.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kFullLogPause = milliseconds(100);
-constexpr Duration kIdleSyncDelay = seconds(1);
+constexpr Tunable<Duration> kFullLogPause{"log_full_disk_pause", milliseconds(100)};
+constexpr Tunable<Duration> kIdleSyncDelay{"log_idle_sync_delay", seconds(1)};
 
 }  // namespace
 
@@ -58,7 +59,7 @@ void LogWriter::note(Note note, env::Task done) {
         if (status) return done ? done() : void();
         if (status.error().code != Errc::no_space)
           return listener_.failed(std::move(status).error());
-        env_.turns.at(env_.clock.now() + kFullLogPause,
+        env_.turns.at(env_.clock.now() + kFullLogPause(),
                       life_.guard([this, done = std::move(done)]() mutable {
                         this->note(nullptr, std::move(done));
                       }));
@@ -152,7 +153,7 @@ void LogWriter::finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status
   if (status.error().code != Errc::no_space) return listener_.failed(std::move(status).error());
   queue_.insert(queue_.begin(), std::move(*write));
   if (!std::exchange(disk_full_, true)) listener_.space(false);
-  env_.turns.at(env_.clock.now() + kFullLogPause, life_.guard([this] {
+  env_.turns.at(env_.clock.now() + kFullLogPause(), life_.guard([this] {
     busy_ = false;
     pump();
   }));
@@ -160,7 +161,7 @@ void LogWriter::finish(Ticket ticket, std::shared_ptr<raft::Write> write, Status
 
 // A busy log needs no such sync, because each batch proves that the one before was complete.
 void LogWriter::sync_when_idle() {
-  const TimePoint due = *appended_at_ + kIdleSyncDelay;
+  const TimePoint due = *appended_at_ + kIdleSyncDelay();
   if (env_.clock.now() < due) {
     env_.turns.at(due, life_.guard([this] { sync_when_idle(); }));
     return;

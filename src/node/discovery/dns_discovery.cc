@@ -7,13 +7,14 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
 using PeerStage = wire::FoundReply::Stage;
 
-constexpr Duration kRequestInterval = milliseconds(200);
+constexpr Tunable<Duration> kRequestInterval{"dns_request_interval", milliseconds(200)};
 constexpr Duration kReplyLifetime = seconds(2);
 // An address counts as listed for this long after an answer contained it, so that partial answers
 // add up.
@@ -26,7 +27,7 @@ constexpr Duration kLaterProposalDelay = seconds(5);
 // joined when DNS has led to nothing else for this long.
 constexpr Duration kSoleClusterDelay = seconds(15);
 // Even a member that has a leader asks for this long after its start, to warn of a wrong name.
-constexpr Duration kStartupCheck = seconds(2);
+constexpr Tunable<Duration> kStartupCheck{"dns_startup_check", seconds(2)};
 // Further addresses in an answer are ignored, and replies to older requests are dropped.
 constexpr std::size_t kListedMax = 128;
 constexpr std::size_t kRequestsMax = 32 * kListedMax;
@@ -43,7 +44,7 @@ DnsDiscovery::DnsDiscovery(env::Env env, const NodeOptions& options, std::uint64
       next_request_(nonce / 2),  // The IDs must not wrap around.
       started_at_(env.clock.now()),
       poller_(env, *options.names, [this](const auto& answer) { on_lookup(answer); }),
-      ticker_(env, kRequestInterval, [this] { tick(); }) {}
+      ticker_(env, kRequestInterval(), [this] { tick(); }) {}
 
 void DnsDiscovery::start() {
   tick();
@@ -51,7 +52,7 @@ void DnsDiscovery::start() {
 }
 
 void DnsDiscovery::tick() {
-  if (!joiner_.needs_addresses() && env_.clock.now() - started_at_ >= kStartupCheck) {
+  if (!joiner_.needs_addresses() && env_.clock.now() - started_at_ >= kStartupCheck()) {
     peers_.clear();
     requests_.clear();
     return;

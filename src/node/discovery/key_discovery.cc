@@ -5,12 +5,13 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kKeyCheckInterval = milliseconds(200);
-constexpr Duration kKeyReportInterval = seconds(30);
+constexpr Tunable<Duration> kKeyCheckInterval{"leader_key_check_interval", milliseconds(200)};
+constexpr Tunable<Duration> kKeyReportInterval{"leader_key_log_interval", seconds(30)};
 
 }  // namespace
 
@@ -23,7 +24,7 @@ KeyDiscovery::KeyDiscovery(env::Env env, const NodeOptions& options, Consensus& 
       founding_(founding),
       joiner_(joiner),
       in_service_(std::move(in_service)),
-      ticker_(env, kKeyCheckInterval, [this] { tick(); }) {}
+      ticker_(env, kKeyCheckInterval(), [this] { tick(); }) {}
 
 void KeyDiscovery::start() {
   founding_.suspend("the first request for " + key_.description() + " has not finished");
@@ -42,7 +43,7 @@ void KeyDiscovery::tick() {
   if (!joiner_.needs_addresses()) return;
   next_request_at_ = kNever;
   key_.read(life_.guard([this](const env::LeaderKey::Record& record) {
-    next_request_at_ = env_.clock.now() + kKeyRequestPause;
+    next_request_at_ = env_.clock.now() + kKeyRequestPause();
     if (!record) return report("cannot read " + key_.description() + ": " + record.error().text);
     on_record(*record);
   }));
@@ -57,13 +58,13 @@ void KeyDiscovery::publish() {
   if (core.term() == published_term_ && env_.clock.now() < republish_at_) return;
   next_request_at_ = kNever;
   const auto finish = [this, term = core.term()](const Status& status) {
-    next_request_at_ = env_.clock.now() + kKeyRequestPause;
+    next_request_at_ = env_.clock.now() + kKeyRequestPause();
     if (!status)
       report(fmt::format("cannot update {}, so new nodes may not find this leader: {}",
                          key_.description(), status.error().text));
     if (!status && status.error().code != Errc::exists) return;
     published_term_ = term;
-    republish_at_ = env_.clock.now() + kRepublishInterval;
+    republish_at_ = env_.clock.now() + kRepublishInterval();
   };
   key_.read(life_.guard([this, finish](const env::LeaderKey::Record& record) {
     if (!record && record.error().code != Errc::corrupt)
@@ -125,7 +126,7 @@ void KeyDiscovery::on_record(const std::optional<env::LeaderRecord>& record) {
 void KeyDiscovery::create() {
   next_request_at_ = kNever;
   key_.create(own_record(true), life_.guard([this](const Result<bool>& created) {
-    next_request_at_ = env_.clock.now() + kKeyRequestPause;
+    next_request_at_ = env_.clock.now() + kKeyRequestPause();
     if (!created && LOCKSTEP_BUG(key_timeout_wins)) return founding_.bootstrap_alone();
     if (!created)
       return report("cannot create " + key_.description() + ": " + created.error().text);
@@ -136,7 +137,7 @@ void KeyDiscovery::create() {
 void KeyDiscovery::report(const std::string& problem) {
   founding_.suspend(problem);
   if (env_.clock.now() < next_report_at_) return;
-  next_report_at_ = env_.clock.now() + kKeyReportInterval;
+  next_report_at_ = env_.clock.now() + kKeyReportInterval();
   env_.log.write(LogLevel::warning, "discovery", problem);
 }
 

@@ -11,6 +11,7 @@
 #include <functional>
 #include <string>
 
+#include "base/instruments.h"
 #include "env/discovery.h"
 #include "env/env.h"
 #include "node/common/lifeline.h"
@@ -22,9 +23,9 @@
 
 namespace lockstep::node {
 
-inline constexpr Duration kKeyRequestPause = milliseconds(500);
+inline constexpr Tunable<Duration> kKeyRequestPause{"leader_key_request_pause", milliseconds(500)};
 // The leader writes the key this often, in case it was deleted or a late write has replaced it.
-inline constexpr Duration kRepublishInterval = seconds(10);
+inline constexpr Tunable<Duration> kRepublishInterval{"leader_key_republish_interval", seconds(10)};
 
 class KeyDiscovery {
  public:

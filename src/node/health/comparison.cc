@@ -7,13 +7,14 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kInterval = seconds(2);
-constexpr std::size_t kRecentMax = 256;
-constexpr std::size_t kMarksMax = 64;
+constexpr Tunable<Duration> kInterval{"hash_check_interval", seconds(2)};
+constexpr Tunable<std::size_t> kRecentMax{"hash_check_recent_hashes", 256};
+constexpr Tunable<std::size_t> kMarksMax{"hash_check_marked_hashes", 64};
 // A voter that answers late must not stop the others.
 constexpr unsigned kUndecidedMax = 2;
 // An ask names two points; a frame that names many is nobody's.
@@ -39,7 +40,7 @@ Comparison::Comparison(const env::Env& env, NodeId self, std::uint32_t run, std:
       consensus_(consensus),
       listener_(std::move(listener)),
       last_round_(std::uint64_t{run} << 32),
-      ticker_(env, kInterval, [this] { look(); }) {
+      ticker_(env, kInterval(), [this] { look(); }) {
   CHECK(mark_ > 0);
 }
 
@@ -48,8 +49,8 @@ void Comparison::start() {
 }
 
 void Comparison::applied(LogIndex index, std::uint64_t hash) {
-  keep(recent_, index, hash, kRecentMax);
-  if (index.value % mark_ == 0) keep(marks_, index, hash, kMarksMax);
+  keep(recent_, index, hash, kRecentMax());
+  if (index.value % mark_ == 0) keep(marks_, index, hash, kMarksMax());
 }
 
 std::optional<std::uint64_t> Comparison::at(LogIndex index) const {

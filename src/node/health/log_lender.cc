@@ -3,11 +3,14 @@
 #include <utility>
 #include <vector>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 namespace {
 
-constexpr std::uint64_t kLentBytesMax = 8u << 20;  // but for a single entry
-constexpr std::size_t kLoansMax = 2;
+constexpr Tunable<std::uint64_t> kLentBytesMax{"repair_log_reply_bytes",
+                                               8u << 20};  // but for a single entry
+constexpr Tunable<std::size_t> kLoansMax{"repair_log_readers", 2};
 
 }  // namespace
 
@@ -22,8 +25,8 @@ void LogLender::on_ask(const NodeId& from, const wire::LogAsk& ask) {
     return loan.is_read &&
            !consensus_.freight().carries(to, wire::Track::requests, loan.first.value);
   });
-  if (loans_.size() >= kLoansMax || !loans_.emplace(from, Loan{ask.first}).second) return;
-  consensus_.fetch(ask.first, end, kLentBytesMax,
+  if (loans_.size() >= kLoansMax() || !loans_.emplace(from, Loan{ask.first}).second) return;
+  consensus_.fetch(ask.first, end, kLentBytesMax(),
                    life_.guard([this, from, ask](std::vector<raft::Entry> entries) {
                      loans_.at(from).is_read = true;
                      if (entries.size() != ask.count) entries.clear();

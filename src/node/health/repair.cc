@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/database.h"
 #include "storage/known_members.h"
 #include "storage/log/log_replay.h"
@@ -15,11 +16,12 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kRepairRetryInterval = milliseconds(500);
-constexpr std::size_t kAsksMax = 64;  // an answer may take many intervals to come
+constexpr Tunable<Duration> kRepairRetryInterval{"repair_retry_interval", milliseconds(500)};
+constexpr Tunable<std::size_t> kAsksMax{"repair_open_requests",
+                                        64};  // an answer may take many intervals to come
 constexpr std::size_t kMeetingPlacesMax = 64;
 constexpr std::size_t kRepairPeersMax = 256;
-constexpr Duration kFedByAPieceFor = seconds(3);
+constexpr Tunable<Duration> kFedByAPieceFor{"repair_chunk_timeout", seconds(3)};
 
 struct Found {
   storage::Covered durable;
@@ -52,7 +54,7 @@ Repair::Repair(env::Env env, const NodeOptions& options)
           env, {.run = run_, .piece_bytes = options.piece_bytes},
           {.post = [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
            .alive = [this](const NodeId&,
-                           Term) { fed_until_ = env_.clock.now() + kFedByAPieceFor; },
+                           Term) { fed_until_ = env_.clock.now() + kFedByAPieceFor(); },
            .arrived =
                [this](wire::Track, FreightReceiver::Portion portion,
                       std::function<void()> unpacked) {
@@ -60,7 +62,7 @@ Repair::Repair(env::Env env, const NodeOptions& options)
                },
            .term = [] { return Term{}; }}),
       last_id_(std::uint64_t{run_} << 32),
-      ticker_(env, kRepairRetryInterval, [this] { go_on(); }),
+      ticker_(env, kRepairRetryInterval(), [this] { go_on(); }),
       overdue_(env, "repair") {
   meet(options.join);
   if (options.names == nullptr) return;
@@ -273,7 +275,7 @@ const Repair::Peer& Repair::next_peer(std::size_t& turn) {
 void Repair::ask_for_entries() {
   if (env_.clock.now() < fed_until_) return;
   asked_.insert(++last_id_);
-  if (asked_.size() > kAsksMax) asked_.erase(asked_.begin());
+  if (asked_.size() > kAsksMax()) asked_.erase(asked_.begin());
   post(next_peer(entries_turn_).id, wire::LogAsk{last_id_, damage_->first, damage_->count});
 }
 

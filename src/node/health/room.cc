@@ -8,11 +8,12 @@
 #include <vector>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kRoomInterval = seconds(1);
+constexpr Tunable<Duration> kRoomInterval{"disk_quota_interval", seconds(1)};
 // For segments of the log and a write-ahead file that are still to come; on a small disk a share.
 constexpr std::uint64_t kKeptBackMax = 192u << 20;
 constexpr std::uint64_t kKeptBackShare = 3;
@@ -57,7 +58,7 @@ Room::Room(env::Env env, NodeId self, const Consensus& consensus, const sql::Dat
       database_(database),
       directory_(directory),
       spare_log_(std::move(spare_log)),
-      ticker_(env, kRoomInterval, [this] { look(); }) {}
+      ticker_(env, kRoomInterval(), [this] { look(); }) {}
 
 void Room::start() {
   look();

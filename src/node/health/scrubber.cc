@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/instruments.h"
 #include "storage/inventory.h"
 #include "storage/log_scrub.h"
 
@@ -14,9 +15,9 @@ constexpr Duration kWatchIntervalMax = seconds(60);
 constexpr std::uint64_t kPageBytes = 4096;
 constexpr std::uint64_t kPagesPerBlock = 510;
 // A job reads this much, or as much more as is due.
-constexpr std::uint64_t kStepBytesMin = 256u << 10;
-constexpr std::uint64_t kStepBytesMax = 4u << 20;
-constexpr std::uint64_t kBlocksPerStep = 64;
+constexpr Tunable<std::uint64_t> kStepBytesMin{"scrub_step_bytes_min", 256u << 10};
+constexpr Tunable<std::uint64_t> kStepBytesMax{"scrub_step_bytes_max", 4u << 20};
+constexpr Tunable<std::uint64_t> kBlocksPerStep{"scrub_checksum_blocks", 64};
 // A pass takes half of its time, but reads at least so much in a second.
 constexpr std::uint64_t kBytesPerSecondMin = 1u << 20;
 
@@ -75,7 +76,7 @@ std::uint64_t Scrubber::bytes_due() const {
 }
 
 void Scrubber::step() {
-  if (working_ || !listener_.may_work() || bytes_due() < kStepBytesMin) return;
+  if (working_ || !listener_.may_work() || bytes_due() < kStepBytesMin()) return;
   working_ = true;
   switch (part_) {
     case Part::none:
@@ -150,20 +151,20 @@ void Scrubber::mend_sums() {
   const std::uint64_t blocks = database_.status().pages / kPagesPerBlock + 1;
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
-      [this, first = at_] { return database_.mend(first, kBlocksPerStep); },
+      [this, first = at_] { return database_.mend(first, kBlocksPerStep()); },
       life_.guard([this, blocks](Result<std::uint64_t> mended) {
         if (!mended && mended.error().code != Errc::no_space)
           return listener_.failed(std::move(mended).error());
         if (mended.value_or(0) > 0)
           found("manifest or page checksums: " + std::to_string(*mended) +
                 " damaged blocks have been rewritten");
-        at_ += kBlocksPerStep;
-        done(kBlocksPerStep * kPageBytes, at_ >= blocks);
+        at_ += kBlocksPerStep();
+        done(kBlocksPerStep() * kPageBytes, at_ >= blocks);
       }));
 }
 
 void Scrubber::read_pages() {
-  const std::uint64_t bytes = std::clamp(bytes_due(), kStepBytesMin, kStepBytesMax);
+  const std::uint64_t bytes = std::max(std::min(bytes_due(), kStepBytesMax()), kStepBytesMin());
   const auto count = static_cast<std::uint32_t>(bytes / kPageBytes);
   env::run_on(
       env_.lanes, {env::LaneKind::scrub, 0},
@@ -188,7 +189,7 @@ void Scrubber::find_batches() {
   if (at_ > core.durable_index().value) return done(0, true);
   env::run_on(
       env_.lanes, {env::LaneKind::log, 0},
-      [this, from = LogIndex{at_}] { return log_.places(from, kStepBytesMin); },
+      [this, from = LogIndex{at_}] { return log_.places(from, kStepBytesMin()); },
       life_.guard(
           [this](std::vector<storage::BatchPlace> places) { read_batches(std::move(places)); }));
 }

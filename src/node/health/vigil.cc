@@ -4,17 +4,18 @@
 
 #include "base/bugs.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kVigilInterval = milliseconds(500);
+constexpr Tunable<Duration> kVigilInterval{"watchdog_interval", milliseconds(500)};
 // A disk that completes nothing for so long hangs; the slowest that work take a tenth of it.
-constexpr Duration kDiskPatience = seconds(5);
+constexpr Tunable<Duration> kDiskPatience{"watchdog_disk_timeout", seconds(5)};
 // No entry takes this long to apply, and no write this long to stop, unless something hangs.
-constexpr Duration kApplyPatience = seconds(30);
+constexpr Tunable<Duration> kApplyPatience{"watchdog_apply_timeout", seconds(30)};
 // Clocks that are disciplined step by less.
-constexpr Duration kClockAheadMax = seconds(10);
+constexpr Tunable<Duration> kClockAheadMax{"watchdog_clock_step", seconds(10)};
 
 }  // namespace
 
@@ -26,7 +27,7 @@ Vigil::Vigil(env::Env env, Consensus& consensus, Applier& applier, Proposer& pro
       proposer_(proposer),
       waits_for_(std::move(waits_for)),
       overdue_(env, "node"),
-      ticker_(env, kVigilInterval, [this] { look(); }) {}
+      ticker_(env, kVigilInterval(), [this] { look(); }) {}
 
 void Vigil::start() {
   applied_at_ = env_.clock.now();
@@ -47,9 +48,9 @@ bool Vigil::is_alone() const {
 
 void Vigil::look_at_disk() {
   if (LOCKSTEP_BUG(hung_disk_leads) || is_alone()) return;
-  if (consensus_.disk_waits() < kDiskPatience) return;
-  hand_over("no Raft log write has completed for " + std::to_string(kDiskPatience / seconds(1)) +
-            " s (stalled disk or out of memory)");
+  if (consensus_.disk_waits() < kDiskPatience()) return;
+  hand_over("no Raft log write has completed for " + to_string(kDiskPatience()) +
+            " (stalled disk or out of memory)");
 }
 
 void Vigil::look_at_applier() {
@@ -58,8 +59,8 @@ void Vigil::look_at_applier() {
       hand_over("entry " + to_string(applier_.applied().next()) + " cannot be applied here");
     return;
   }
-  if (proposer_.execution().stuck_for() >= kApplyPatience && !is_alone())
-    hand_over("a cancelled write has not stopped for " + to_string(kApplyPatience));
+  if (proposer_.execution().stuck_for() >= kApplyPatience() && !is_alone())
+    hand_over("a cancelled write has not stopped for " + to_string(kApplyPatience()));
   const TimePoint now = env_.clock.now();
   const bool idle = applier_.applied() >= consensus_.core().apply_limit();
   if (idle || applier_.applied() != applied_) {
@@ -68,15 +69,15 @@ void Vigil::look_at_applier() {
     return;
   }
   // Once for each entry: if it is the entry that takes so long, it does so everywhere.
-  if (now - applied_at_ < kApplyPatience || stuck_at_ == applied_.next() || is_alone()) return;
+  if (now - applied_at_ < kApplyPatience() || stuck_at_ == applied_.next() || is_alone()) return;
   stuck_at_ = applied_.next();
   hand_over("entry " + to_string(stuck_at_) + " has not been applied for " +
-            std::to_string(kApplyPatience / seconds(1)) + " s");
+            to_string(kApplyPatience()));
 }
 
 void Vigil::look_at_clock() {
   const Duration ahead = proposer_.stamps_ahead();
-  if (ahead < kClockAheadMax) return;
+  if (ahead < kClockAheadMax()) return;
   hand_over("the clock was set back: the newest write has a timestamp " +
             std::to_string(ahead / seconds(1)) + " s in the future");
 }

@@ -5,11 +5,12 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kAgreementInterval = seconds(1);
+constexpr Tunable<Duration> kAgreementInterval{"settings_check_interval", seconds(1)};
 
 }  // namespace
 
@@ -20,7 +21,7 @@ Agreement::Agreement(env::Env env, const NodeOptions& options, Consensus& consen
       consensus_(consensus),
       directory_(directory),
       desk_(desk),
-      ticker_(env, kAgreementInterval, [this] { look(); }) {}
+      ticker_(env, kAgreementInterval(), [this] { look(); }) {}
 
 void Agreement::start() {
   ticker_.start();

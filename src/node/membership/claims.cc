@@ -3,11 +3,12 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kClaimInterval = seconds(1);
+constexpr Tunable<Duration> kClaimInterval{"probation_check_interval", seconds(1)};
 // So old may frames be that were on their way to the life before (host/peer/tcp_peers.h).
 constexpr Duration kEarly = milliseconds(1500);
 
@@ -24,7 +25,7 @@ Claims::Claims(env::Env env, const NodeOptions& options, const storage::VoteFile
       claimed_(std::move(claimed)),
       began_(env.clock.now()),
       since_(began_),
-      ticker_(env, kClaimInterval, [this] { look(); }) {
+      ticker_(env, kClaimInterval(), [this] { look(); }) {
   if (!kept.claimed_by.is_nil()) by_ = kept.claimed_by;
   // Whoever wrote down the members knows where this node belongs.
   const bool told = options.recover_members.has_value();

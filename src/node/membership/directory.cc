@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/instruments.h"
 #include "base/rng.h"
 #include "env/slices.h"
 #include "sql/extensions.h"
@@ -10,12 +11,12 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kDirectoryInterval = milliseconds(250);
+constexpr Tunable<Duration> kDirectoryInterval{"probe_interval", milliseconds(250)};
 constexpr std::uint64_t kLooksPerRound = 4;
-constexpr Duration kReachableFor = seconds(3);
+constexpr Tunable<Duration> kReachableFor{"probe_reachable_lifetime", seconds(3)};
 // A probe waits this long for who was heard lately, and for others.
-constexpr Duration kProbeWait = seconds(1);
-constexpr Duration kProbeMoment = milliseconds(100);
+constexpr Tunable<Duration> kProbeWait{"probe_timeout", seconds(1)};
+constexpr Tunable<Duration> kProbeMoment{"probe_unreachable_timeout", milliseconds(100)};
 constexpr Duration kProbeLook = milliseconds(20);
 
 }  // namespace
@@ -32,7 +33,7 @@ Directory::Directory(env::Env env, const NodeOptions& options, std::function<wir
       extensions_(
           self_, sql::registered_extensions().names,
           [this](const NodeId& to, std::uint64_t id) { consensus_.post(to, wire::ProbeAsk{id}); }),
-      ticker_(env, kDirectoryInterval, [this] { look(); }),
+      ticker_(env, kDirectoryInterval(), [this] { look(); }),
       last_probe_(kRounds + Rng(options.seed).derive("probes").next() / 2),
       probe_ticker_(env, kProbeLook, [this] { look_at_probe(); }) {}
 
@@ -111,10 +112,10 @@ void Directory::note_answer(const NodeId& from, std::uint64_t id, wire::VersionR
 void Directory::look_at_probe() {
   const Duration waited = env_.clock.now() - probe_->began;
   const bool may_answer =
-      waited < kProbeWait &&
+      waited < kProbeWait() &&
       std::ranges::any_of(
           probe_->awaited,
-          [&](const NodeId& id) { return waited < kProbeMoment || reachable(id); });
+          [&](const NodeId& id) { return waited < kProbeMoment() || reachable(id); });
   if (may_answer) return;
   probe_ticker_.stop();
   // Whoever is told may probe again.
@@ -133,7 +134,7 @@ const Directory::Entry* Directory::find(const NodeId& id) const {
 bool Directory::reachable(const NodeId& id) const {
   if (id == self_) return true;
   const Entry* entry = find(id);
-  return entry && env_.clock.now() - entry->heard <= kReachableFor;
+  return entry && env_.clock.now() - entry->heard <= kReachableFor();
 }
 
 }  // namespace lockstep::node

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/common/settings.h"
 #include "node/membership/claims.h"
 #include "node/startup/adoption.h"
@@ -16,9 +17,9 @@ using Stage = wire::FoundReply::Stage;
 
 // How often all others are asked, for how long an answer is believed, and how often the log says
 // who is missing.
-constexpr Duration kAskInterval = milliseconds(200);
-constexpr Duration kBelief = seconds(2);
-constexpr Duration kSayInterval = seconds(10);
+constexpr Tunable<Duration> kAskInterval{"bootstrap_request_interval", milliseconds(200)};
+constexpr Tunable<Duration> kBelief{"bootstrap_reply_lifetime", seconds(2)};
+constexpr Tunable<Duration> kSayInterval{"bootstrap_log_interval", seconds(10)};
 // Leaves room for API addresses, name and settings.
 constexpr std::size_t kFoundersBytesMax = raft::kMembershipBytesMax / 2;
 
@@ -37,7 +38,7 @@ Founding::Founding(env::Env env, const NodeOptions& options, bool is_new, std::u
       nonce_(nonce),
       consensus_(consensus),
       listener_(std::move(listener)),
-      ticker_(env, kAskInterval, [this] { tick(); }) {
+      ticker_(env, kAskInterval(), [this] { tick(); }) {
   if (is_new && options.discovers()) {
     mode_ = Mode::looking;
     suspended_because_ = "discovery has not started";
@@ -86,7 +87,7 @@ void Founding::start() {
   }
   if (options_.expect.members > 0 || options_.names != nullptr)
     give_up_ = now + options_.expect.patience;
-  say_at_ = now + kSayInterval;
+  say_at_ = now + kSayInterval();
   tick();
   ticker_.start();
 }
@@ -110,7 +111,7 @@ void Founding::tick() {
     return listener_.failed(
         {Errc::timeout, "boot timeout: no cluster has formed: " + what_is_missing()});
   if (now >= say_at_) {
-    say_at_ = now + kSayInterval;
+    say_at_ = now + kSayInterval();
     env_.log.write(LogLevel::warning, "bootstrap",
                    "still waiting to form a cluster: " + what_is_missing());
   }
@@ -183,7 +184,7 @@ void Founding::note_address(const NodeId& founder, const std::string& address) {
 }
 
 bool Founding::is_current(const Target& target) const {
-  return target.heard && env_.clock.now() - target.heard->at < kBelief;
+  return target.heard && env_.clock.now() - target.heard->at < kBelief();
 }
 
 void Founding::look() {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/membership/join_failure.h"
 #include "raft/well_formed.h"
 
@@ -11,14 +12,14 @@ namespace lockstep::node {
 namespace {
 
 // How often it looks whether it has to ask, and if so, does: one address each time.
-constexpr Duration kJoinAskInterval = milliseconds(200);
+constexpr Tunable<Duration> kJoinAskInterval{"join_request_interval", milliseconds(200)};
 // A member that hears no leader for so long asks whether it still is one.
-constexpr Duration kSilenceMax = seconds(1);
+constexpr Tunable<Duration> kSilenceMax{"join_leader_silence", seconds(1)};
 // So long after the first answer from another cluster, one from its own would have come too.
 constexpr Duration kForeignGrace = seconds(1);
 constexpr std::size_t kAddressesMax = 64;
 // Who went on in another cluster, and is silent for so long, may have been emptied and let in here.
-constexpr Duration kRivalsLast = seconds(30);
+constexpr Tunable<Duration> kRivalsLast{"join_rival_cluster_lifetime", seconds(30)};
 
 }  // namespace
 
@@ -35,7 +36,7 @@ Joiner::Joiner(env::Env env, const NodeOptions& options, bool fresh, std::uint64
       member_once_(options.was_member),
       // A wrong answer from discovery is no reason to stop.
       looks_for_strangers_(!options.discovers()),
-      ticker_(env, kJoinAskInterval, [this] { tick(); }) {
+      ticker_(env, kJoinAskInterval(), [this] { tick(); }) {
   const auto* now = in_force();
   voter_meant_ = now != nullptr && now->voter;
 }
@@ -105,7 +106,7 @@ bool Joiner::is_silent() const {
   const auto& core = consensus_.core();
   if (!core.leader()) return true;
   const auto contact = core.leader_contact();
-  return contact && env_.clock.now() - *contact >= kSilenceMax;
+  return contact && env_.clock.now() - *contact >= kSilenceMax();
 }
 
 void Joiner::look_at_itself() {
@@ -272,7 +273,7 @@ void Joiner::on_left_out(const std::string& reason) {
 }
 
 std::string Joiner::rivals() const {
-  const bool lately = env_.clock.now() - rivals_heard_at_ < kRivalsLast;
+  const bool lately = env_.clock.now() - rivals_heard_at_ < kRivalsLast();
   return lately && rivals_left_ == consensus_.identity().cluster() ? rivals_ : "";
 }
 

@@ -4,18 +4,19 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
 // How often the leader looks again at what it could not do yet.
-constexpr Duration kRetryInterval = milliseconds(50);
+constexpr Tunable<Duration> kRetryInterval{"member_change_retry_interval", milliseconds(50)};
 // How long it keeps trying to make one whose disk has gone back a voter again.
-constexpr Duration kFallenPatience = std::chrono::minutes(10);
-constexpr Duration kMembersInterval = milliseconds(500);
+constexpr Tunable<Duration> kFallenPatience{"member_rolled_back_timeout", std::chrono::minutes(10)};
+constexpr Tunable<Duration> kMembersInterval{"member_rolled_back_interval", milliseconds(500)};
 // An answer of long ago says nothing any more.
-constexpr Duration kDoubtedAtMost = seconds(5);
-constexpr std::size_t kRoundsMax = 256;
+constexpr Tunable<Duration> kDoubtedAtMost{"member_quorum_check_lifetime", seconds(5)};
+constexpr Tunable<std::size_t> kRoundsMax{"member_read_rounds", 256};
 
 }  // namespace
 
@@ -26,14 +27,14 @@ MembershipDesk::MembershipDesk(env::Env env, const NodeOptions& options, Consens
       consensus_(consensus),
       proposer_(proposer),
       echo_rng_(Rng(options.seed).derive("echoes")),
-      ticker_(env, kMembersInterval, [this] { set_aside_fallen(); }) {
+      ticker_(env, kMembersInterval(), [this] { set_aside_fallen(); }) {
   ticker_.start();
 }
 
 // --- proving leadership, and changes as such
 
 void MembershipDesk::after_round(Done done) {
-  if (rounds_.size() >= kRoundsMax)
+  if (rounds_.size() >= kRoundsMax())
     return done(fail(Errc::busy, "too many membership requests are in progress; try again"));
   const raft::RequestId id = ++last_id_;
   rounds_.emplace(id, std::move(done));
@@ -50,11 +51,13 @@ void MembershipDesk::submit(Change change) {
   // It may have waited behind another change, by which the node was removed.
   if (change.of && !LOCKSTEP_BUG(removed_is_promoted)) {
     const auto* now = consensus_.core().membership().find(change.id);
-    if (now == nullptr || *now != *change.of)
+    if (now == nullptr || *now != *change.of) {
+      LOCKSTEP_DEFENCE(member_stale_change_refused);
       return change.done(
           fail(Errc::refused,
                "node " + change.id.value +
                    " was changed or removed by a concurrent membership change; try again"));
+    }
   }
   // Or somebody was let in under that id, who would be nobody in an older place.
   const auto given = given_.find(change.id);
@@ -128,7 +131,7 @@ void MembershipDesk::refused(const raft::Refused& refused) {
 }
 
 void MembershipDesk::retry_later(Change change) {
-  env_.turns.at(env_.clock.now() + kRetryInterval,
+  env_.turns.at(env_.clock.now() + kRetryInterval(),
                 life_.guard([this, epoch = epoch_, change = std::move(change)]() mutable {
                   if (epoch != epoch_) return change.done(fail(Errc::not_leader, "not leader"));
                   submit(std::move(change));
@@ -217,13 +220,15 @@ void MembershipDesk::remove_when_safe(const NodeId& id, TimePoint began, Done do
     auto why = loss_of_majority(id, began);
     if (!why)
       return submit({.id = id, .member = {}, .done = std::move(done), .majority_since = began});
-    if (env_.clock.now() - began >= time_to_answer())
+    if (env_.clock.now() - began >= time_to_answer()) {
+      LOCKSTEP_DEFENCE(member_removal_keeps_quorum);
       return done(fail(Errc::refused,
                        *why + ", or add \"force\": true to the request to remove it anyway"));
+    }
   } else if (core.membership_index() <= core.commit()) {
     return done({});
   }
-  env_.turns.at(env_.clock.now() + kRetryInterval,
+  env_.turns.at(env_.clock.now() + kRetryInterval(),
                 life_.guard([this, id, began, epoch = epoch_, done = std::move(done)]() mutable {
                   if (epoch != epoch_) return done(fail(Errc::not_leader, "not leader"));
                   remove_when_safe(id, began, std::move(done));
@@ -276,8 +281,9 @@ std::optional<std::string> MembershipDesk::loss_of_majority(const NodeId& remove
 // that. They ask by themselves to be voters again, and are when they hold everything.
 void MembershipDesk::set_aside_fallen() {
   if (!leads()) return doubted_since_.clear();
-  std::erase_if(doubted_since_,
-                [&](const auto& each) { return env_.clock.now() - each.second >= kDoubtedAtMost; });
+  std::erase_if(doubted_since_, [&](const auto& each) {
+    return env_.clock.now() - each.second >= kDoubtedAtMost();
+  });
   for (const auto& [id, last] : consensus_.core().fallen()) {
     const auto* member = consensus_.core().membership().find(id);
     if (member == nullptr || joining_.contains(id)) continue;
@@ -299,7 +305,7 @@ void MembershipDesk::set_aside_fallen() {
               auto done = [this, whose = member.id](const Status&) { joining_.erase(whose); };
               if (!status) return done(status);
               joining_[member.id].needed = consensus_.core().commit();
-              finish_join(member, done, env_.clock.now() + kFallenPatience);
+              finish_join(member, done, env_.clock.now() + kFallenPatience());
             }),
             .of = *member,
             .majority_since = doubted_since(id)});

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/membership/membership.h"
 
 namespace lockstep::node {
@@ -10,11 +11,11 @@ namespace {
 
 // How often the leader looks whether a new node has caught up, and for how long it keeps trying;
 // the new node goes on asking by itself.
-constexpr Duration kAdmitRetryInterval = milliseconds(50);
-constexpr Duration kJoinPatience = seconds(10);
-constexpr std::size_t kJoinsMax = 64;
-constexpr std::size_t kEchoesMax = 256;
-constexpr std::size_t kCountedMax = 1024;
+constexpr Tunable<Duration> kAdmitRetryInterval{"join_promotion_poll", milliseconds(50)};
+constexpr Tunable<Duration> kJoinPatience{"join_catch_up_timeout", seconds(10)};
+constexpr Tunable<std::size_t> kJoinsMax{"join_concurrency", 64};
+constexpr Tunable<std::size_t> kEchoesMax{"join_challenges", 256};
+constexpr Tunable<std::size_t> kCountedMax{"join_counted_nodes", 1024};
 
 // Whether the member of that id is who asks. One that holds nothing does not know since when.
 bool is_in(const raft::Membership& members, const wire::JoinAsk& ask) {
@@ -75,7 +76,7 @@ void MembershipDesk::heed(ClusterId theirs, const wire::JoinAsk& ask, bool may_j
 }
 
 void MembershipDesk::count(const wire::JoinAsk& ask) {
-  if (counted_.size() >= kCountedMax) counted_.clear();  // some count twice then
+  if (counted_.size() >= kCountedMax()) counted_.clear();  // some count twice then
   Counted& counted = counted_[ask.member.id];
   if (std::exchange(counted.asked, ask.id) != ask.id) ++joins_.asked;
   if (!leads() || std::exchange(counted.heeded, ask.id) == ask.id) return;
@@ -191,7 +192,7 @@ void MembershipDesk::decide(const wire::JoinAsk& ask, bool may_join) {
     if (why && !all_could_answer) return;  // It asks again.
     if (why) return reply_to_join(ask, Answer::refused, std::move(*why));
   }
-  if (joining != joining_.end() || joining_.size() >= kJoinsMax) return;
+  if (joining != joining_.end() || joining_.size() >= kJoinsMax()) return;
   if (!is_confirmed(ask)) return;
   const bool anew = ask.fresh || former || known == nullptr;
   // A member that moves, or gets back the vote that it was let in for, had leave before.
@@ -236,7 +237,7 @@ bool MembershipDesk::is_confirmed(const wire::JoinAsk& ask) {
   }
   const auto known = echoes_.find(ask.member.id);
   if (known == echoes_.end() || known->second.life != ask.id) {
-    if (echoes_.size() >= kEchoesMax) echoes_.clear();  // Who waits for one asks again.
+    if (echoes_.size() >= kEchoesMax()) echoes_.clear();  // Who waits for one asks again.
     echoes_[ask.member.id] = {.life = ask.id, .value = echo_rng_.next() | 1};
   }
   consensus_.post_to(ask.member.address, ask.member.id,
@@ -282,7 +283,7 @@ void MembershipDesk::take_in(const wire::JoinAsk& ask, const raft::Member* known
                    .of = std::move(of),
                    .majority_since = majority_since,
                    .versions = ask.versions});
-  const TimePoint give_up = env_.clock.now() + kJoinPatience;
+  const TimePoint give_up = env_.clock.now() + kJoinPatience();
   auto promote = [this, ask, anew, member, give_up, done = std::move(done)](Status status) mutable {
     if (!status) return done(std::move(status));
     if (anew) admit(ask);
@@ -320,13 +321,13 @@ void MembershipDesk::finish_join(raft::Member member, Done done, TimePoint give_
                    .of = std::move(learner)});
   }
   if (env_.clock.now() >= give_up) {
-    const bool there = has_answered(member.id, env_.clock.now() - kJoinPatience / 2);
+    const bool there = has_answered(member.id, env_.clock.now() - kJoinPatience() / 2);
     return done(fail(Errc::timeout, "node " + member.id.value +
                                         (there ? " has not caught up with the log yet"
                                                : " does not respond at " + member.address)));
   }
   env_.turns.at(
-      env_.clock.now() + kAdmitRetryInterval,
+      env_.clock.now() + kAdmitRetryInterval(),
       life_.guard([this, member = std::move(member), done = std::move(done), give_up]() mutable {
         finish_join(std::move(member), std::move(done), give_up);
       }));

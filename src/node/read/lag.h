@@ -6,17 +6,19 @@
 #include <optional>
 
 #include "base/ids.h"
+#include "base/instruments.h"
 #include "base/time.h"
 
 namespace lockstep::node {
 
 // A follower whose state is older than this leaves streams and linearizable reads to the leader.
 inline constexpr Duration kLagMax = seconds(1);
+inline constexpr Tunable<Duration> kLagLimit{"read_lag_limit", kLagMax};
 
 // Whether a linearizable read on a follower would wait much longer than on the leader. `contact` is
 // its last contact with a leader, and `current` is its Lag::current_at().
 inline bool is_lagging(std::optional<TimePoint> contact, std::optional<TimePoint> current) {
-  return contact && (!current || *contact - *current > kLagMax);
+  return contact && (!current || *contact - *current > kLagLimit());
 }
 
 class Lag {

@@ -6,19 +6,20 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kBatchReadsMax = 32;
+constexpr Tunable<std::size_t> kBatchReadsMax{"read_batch_size", 32};
 // For fewer reads, a shared transaction costs more than it saves.
-constexpr std::size_t kSharedTransactionReadsMin = 3;
+constexpr Tunable<std::size_t> kSharedTransactionReadsMin{"read_batch_shared_min", 3};
 // This is enough for about 500 rows, and takes less than 0.1 ms. Short reads wait for all the
 // attempts of a burst of long ones.
-constexpr std::uint64_t kShortSteps = 4'000;
+constexpr Tunable<std::uint64_t> kShortSteps{"read_fast_path_steps", 4'000};
 // Steps do not bound the time of a read that waits for the disk or calls a slow function.
-constexpr Duration kShortTimeLimit = milliseconds(10);
-constexpr Duration kLastWorkerTimeLimit = milliseconds(100);
+constexpr Tunable<Duration> kShortTimeLimit{"read_fast_path_timeout", milliseconds(10)};
+constexpr Tunable<Duration> kLastWorkerTimeLimit{"read_last_worker_timeout", milliseconds(100)};
 // A longer db_timeout might overflow the clock.
 constexpr Duration kTimeoutMax = std::chrono::hours(24 * 365);
 
@@ -30,7 +31,7 @@ ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> reade
       queue_max_(queue_max),
       failed_(std::move(failed)),
       short_workers_(env.lanes.read_lanes()),
-      watcher_(env, kShortTimeLimit, [this] { watch(); }) {
+      watcher_(env, kShortTimeLimit(), [this] { watch(); }) {
   CHECK(readers.size() == short_workers_ + env.lanes.long_read_lanes());
   for (unsigned i = 0; i < short_workers_; ++i)
     workers_.push_back({{env::LaneKind::read, i}, std::move(readers[i])});
@@ -69,8 +70,8 @@ void ReadPool::start_short_reads() {
     if (worker.batch || short_queue_.empty()) continue;
     // A fair share keeps one worker from taking all reads while another is idle.
     const std::size_t share = (short_queue_.size() + short_workers_ - 1) / short_workers_;
-    start(worker, short_queue_, short_queue_.begin(), std::min(share, kBatchReadsMax),
-          kShortTimeLimit);
+    start(worker, short_queue_, short_queue_.begin(), std::min(share, kBatchReadsMax()),
+          kShortTimeLimit());
   }
 }
 
@@ -87,7 +88,7 @@ void ReadPool::start_long_reads() {
       return !is_held(*read) && (!is_last || !read->needs_unlimited_time);
     });
     if (next == long_queue_.end()) return;
-    start(worker, long_queue_, next, 1, is_last ? kLastWorkerTimeLimit : Duration::max());
+    start(worker, long_queue_, next, 1, is_last ? kLastWorkerTimeLimit() : Duration::max());
   }
 }
 
@@ -131,7 +132,7 @@ void ReadPool::start(Worker& worker, Queue& queue, const Queue::iterator& first,
 
 // Runs on the worker, which also decodes the command because that may be large.
 void ReadPool::work(sql::Reader& reader, Batch& batch, bool is_long) {
-  const bool shares_transaction = batch.reads.size() >= kSharedTransactionReadsMin;
+  const bool shares_transaction = batch.reads.size() >= kSharedTransactionReadsMin();
   if (shares_transaction) reader.begin_row();
   for (const auto& read : batch.reads) {
     read->result = run(reader, *read, is_long);
@@ -154,7 +155,7 @@ void ReadPool::work(sql::Reader& reader, Batch& batch, bool is_long) {
 Result<sql::CommandResult> ReadPool::run(sql::Reader& reader, Read& read, bool is_long) {
   const sql::Asker asker{.demand = read.terms.demand.get(),
                          .stream = read.terms.stream.get(),
-                         .trial_steps = is_long || read.terms.first ? 0 : kShortSteps,
+                         .trial_steps = is_long || read.terms.first ? 0 : kShortSteps(),
                          .stream_read = read.terms.stream_read.get()};
   if (!read.classified) return reader.query(read.command, asker);
   TRY_ASSIGN(read.is_read_only, reader.is_read_only(read.command, asker));

@@ -3,12 +3,13 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "wire/cluster_stamp.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kAskedMax = 65'536;
+constexpr Tunable<std::size_t> kAskedMax{"read_index_queue", 65'536};
 
 }  // namespace
 
@@ -40,7 +41,7 @@ void ReadGate::read(ReadLevel level, std::string command, Duration wait, ReadTer
 }
 
 void ReadGate::linearizable(std::string command, Duration wait, ReadTerms terms, AnswerFn done) {
-  if (asked_.size() >= kAskedMax) return done(fail(Errc::busy, "too many reads are waiting"));
+  if (asked_.size() >= kAskedMax()) return done(fail(Errc::busy, "too many reads are waiting"));
   const TimePoint deadline = env_.clock.now() + wait;
   auto granted = [this, deadline, command = std::move(command), terms = std::move(terms),
                   done = std::move(done)](Result<LogIndex> index) mutable {
@@ -79,7 +80,7 @@ void ReadGate::refused(const raft::Refused& refused) {
 }
 
 void ReadGate::on_ask(const NodeId& from, const wire::ReadAsk& ask) {
-  if (asked_.size() >= kAskedMax) return;  // As if lost: it is asked again.
+  if (asked_.size() >= kAskedMax()) return;  // As if lost: it is asked again.
   ask_core([this, from, id = ask.id](Result<LogIndex> index) {
     consensus_.post(
         from, wire::ReadReply{

@@ -1,12 +1,13 @@
 #include "node/read/readiness.h"
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kReadyPatience = seconds(2);
-constexpr Duration kAskLeaderAgainAfter = milliseconds(100);
+constexpr Tunable<Duration> kReadyPatience{"ready_index_timeout", seconds(2)};
+constexpr Tunable<Duration> kAskLeaderAgainAfter{"ready_index_retry_delay", milliseconds(100)};
 
 }  // namespace
 
@@ -21,7 +22,7 @@ void Readiness::poke() {
     return;
   }
   asking_ = true;
-  reads_.ask_index(kReadyPatience,
+  reads_.ask_index(kReadyPatience(),
                    life_.guard([this](Result<LogIndex> index) { told(std::move(index)); }));
 }
 
@@ -37,7 +38,7 @@ void Readiness::told(Result<LogIndex> index) {
 }
 
 void Readiness::again() {
-  env_.turns.at(env_.clock.now() + kAskLeaderAgainAfter, life_.guard([this] {
+  env_.turns.at(env_.clock.now() + kAskLeaderAgainAfter(), life_.guard([this] {
     asking_ = false;
     poke();
   }));

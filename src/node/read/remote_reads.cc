@@ -4,13 +4,14 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/common/fail_all.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kWaitingMax = 65'536;
-constexpr Duration kAskAgainAfter = milliseconds(100);
+constexpr Tunable<std::size_t> kWaitingMax{"read_index_remote_queue", 65'536};
+constexpr Tunable<Duration> kAskAgainAfter{"read_index_resend_interval", milliseconds(100)};
 
 }  // namespace
 
@@ -20,11 +21,11 @@ RemoteReads::RemoteReads(env::Env env, std::uint32_t run, Consensus& consensus,
       consensus_(consensus),
       ask_here_(std::move(ask_here)),
       last_id_(std::uint64_t{run} << 32),
-      asker_(env, kAskAgainAfter, [this] { look_after(); }) {}
+      asker_(env, kAskAgainAfter(), [this] { look_after(); }) {}
 
 void RemoteReads::ask(TimePoint deadline, IndexFn done) {
   if (!consensus_.core().leader()) return done(fail(Errc::no_leader, "leader not found"));
-  if (waiting_.size() + asked_.size() >= kWaitingMax)
+  if (waiting_.size() + asked_.size() >= kWaitingMax())
     return done(fail(Errc::busy, "too many reads are waiting"));
   waiting_.push_back({deadline, std::move(done)});
   // The ask that is under way was sent before this read began: it proves nothing for it.
@@ -47,7 +48,11 @@ void RemoteReads::send() {
 
 void RemoteReads::on_reply(const NodeId& from, const wire::ReadReply& reply) {
   const bool late = reply.id != last_id_ && !LOCKSTEP_BUG(late_index_believed);
-  if (asked_.empty() || late || from != leader_) return;
+  if (asked_.empty() || from != leader_) return;
+  if (late) {
+    LOCKSTEP_DEFENCE(read_late_index_dropped);
+    return;
+  }
   auto answered = std::exchange(asked_, {});
   if (!waiting_.empty()) send();
   env::in_slices(env_.turns, std::move(answered), life_.guard([reply](Waiting each) {

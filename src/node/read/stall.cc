@@ -15,7 +15,7 @@ void Stall::heard_leader(TimePoint now, LogIndex leader_applied, LogIndex applie
 std::optional<LogIndex> Stall::behind(TimePoint now, LogIndex applied) const {
   if (!gap_ || gap_->applied != applied || LOCKSTEP_BUG(stalled_follower_ready))
     return std::nullopt;
-  if (now - gap_->since < kStallLimit && !LOCKSTEP_BUG(lagging_follower_unready))
+  if (now - gap_->since < kStallLimit() && !LOCKSTEP_BUG(lagging_follower_unready))
     return std::nullopt;
   return gap_->leader_applied;
 }

@@ -10,11 +10,12 @@
 #include <optional>
 
 #include "base/ids.h"
+#include "base/instruments.h"
 #include "base/time.h"
 
 namespace lockstep::node {
 
-inline constexpr Duration kStallLimit = seconds(10);
+inline constexpr Tunable<Duration> kStallLimit{"ready_stall_timeout", seconds(10)};
 
 class Stall {
  public:

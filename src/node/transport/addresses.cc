@@ -1,14 +1,15 @@
 #include "node/transport/addresses.h"
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
 // Of those that are no members. Whoever was not heard for longest makes room.
-constexpr std::size_t kStrangersMax = 64;
+constexpr Tunable<std::size_t> kStrangersMax{"address_book_strangers", 64};
 // Members speak to each other every second: who has not for so long has moved, or is down.
-constexpr Duration kSilentFor = seconds(3);
+constexpr Tunable<Duration> kSilentFor{"address_silence_timeout", seconds(3)};
 
 std::string in_log(const NodeId& id, const raft::Membership& members) {
   const auto* member = members.find(id);
@@ -32,8 +33,8 @@ bool AddressBook::note(TimePoint now, const NodeId& id, const std::string& addre
   Heard& heard = known->second;
   if (heard.in_log != logged) heard.in_log_at.reset();
   const bool elsewhere = !logged.empty() && address != logged;
-  const bool log_is_right = heard.in_log_at && now - *heard.in_log_at < kSilentFor;
-  const bool is_at_another = address != heard.address && now - heard.at < kSilentFor;
+  const bool log_is_right = heard.in_log_at && now - *heard.in_log_at < kSilentFor();
+  const bool is_at_another = address != heard.address && now - heard.at < kSilentFor();
   if (elsewhere && (log_is_right || is_at_another) && !LOCKSTEP_BUG(copies_believed)) return false;
   heard.address = address;
   heard.in_log = logged;
@@ -50,7 +51,7 @@ void AddressBook::make_room(const raft::Membership& members) {
     ++strangers;
     if (oldest == heard_.end() || each->second.at < oldest->second.at) oldest = each;
   }
-  if (strangers >= kStrangersMax) heard_.erase(oldest);
+  if (strangers >= kStrangersMax()) heard_.erase(oldest);
 }
 
 std::string AddressBook::find(const NodeId& id, const raft::Membership& members) const {

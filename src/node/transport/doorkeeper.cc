@@ -4,13 +4,14 @@
 #include <variant>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/common/settings.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kSayAgainAfter = seconds(60);
-constexpr std::size_t kSaidMax = 32;
+constexpr Tunable<Duration> kSayAgainAfter{"peer_warning_interval", seconds(60)};
+constexpr Tunable<std::size_t> kSaidMax{"peer_warning_subjects", 32};
 
 // The cluster version that an Append would put into the log, if it is above `supported`.
 std::optional<wire::ClusterVersion> raise_beyond(const wire::FrameBody& body,
@@ -138,10 +139,10 @@ bool Doorkeeper::is_own(const wire::Frame& frame, const Self& self) const {
 void Doorkeeper::say(const std::string& about, const std::string& text) {
   const TimePoint now = env_.clock.now();
   const auto said = said_.find(about);
-  if (said != said_.end() && now - said->second < kSayAgainAfter) return;
-  if (said == said_.end() && said_.size() >= kSaidMax) {
-    std::erase_if(said_, [&](const auto& each) { return now - each.second >= kSayAgainAfter; });
-    if (said_.size() >= kSaidMax) return;
+  if (said != said_.end() && now - said->second < kSayAgainAfter()) return;
+  if (said == said_.end() && said_.size() >= kSaidMax()) {
+    std::erase_if(said_, [&](const auto& each) { return now - each.second >= kSayAgainAfter(); });
+    if (said_.size() >= kSaidMax()) return;
   }
   said_[about] = now;
   env_.log.write(LogLevel::warning, "peers", text);

@@ -4,10 +4,12 @@
 #include <iterator>
 #include <utility>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kFreightInterval = milliseconds(50);
+constexpr Tunable<Duration> kFreightInterval{"peer_chunk_poll_interval", milliseconds(50)};
 // A few long requests of one node's clients; entries are fewer, by the core's own bound.
 constexpr std::uint64_t kWaitingBytesMax = 256u << 20;
 // A request's body is 256 MiB at most, and no frame around it adds as much as this.
@@ -17,10 +19,10 @@ constexpr std::uint64_t kFrameBytesMax = 264u << 20;
 constexpr Duration kUnfinishedFor = seconds(4);
 constexpr Duration kKeptFor = seconds(10);
 // Pieces of one way in one round of turns, of which a short read waits for three or four.
-constexpr std::uint64_t kBurstMax = 1;
+constexpr Tunable<std::uint64_t> kBurstMax{"peer_chunk_burst", 1};
 // Of entries, so many are joined while the next ones come: those behind it in the log wait for a
 // long one, and its pieces need the same memory again and again instead of ever new pages.
-constexpr std::size_t kPortionPieces = 8;
+constexpr Tunable<std::size_t> kPortionPieces{"peer_chunks_per_portion", 8};
 // Ways that something comes on; more than a cluster has members.
 constexpr std::size_t kIncomingMax = 256;
 
@@ -31,7 +33,7 @@ Freight::Freight(env::Env env, Options options, Listener listener)
       options_(options),
       listener_(std::move(listener)),
       last_haul_(std::uint64_t{options.run} << 32),
-      ticker_(env, kFreightInterval, [this] { look(); }) {}
+      ticker_(env, kFreightInterval(), [this] { look(); }) {}
 
 bool Freight::takes(const NodeId& to, wire::Track track, std::size_t frame_bytes) const {
   if (frame_bytes > options_.piece_bytes) return true;
@@ -50,7 +52,7 @@ void Freight::send(const NodeId& to, wire::Track track, std::vector<Blob> frame,
     const FreightSender::Options options{.piece_bytes = options_.piece_bytes,
                                          .queue_max = options_.queue_max,
                                          .waiting_bytes_max = kWaitingBytesMax,
-                                         .burst_max = kBurstMax};
+                                         .burst_max = kBurstMax()};
     way = outgoing_
               .try_emplace({to, track}, options, track, ++last_haul_,
                            [this, to](wire::Piece piece) {
@@ -103,7 +105,7 @@ void Freight::on_piece(const NodeId& from, wire::Piece piece) {
     const FreightReceiver::Options options{
         .piece_bytes = options_.piece_bytes,
         .frame_bytes_max = kFrameBytesMax,
-        .portion_pieces = track == wire::Track::entries ? kPortionPieces : 0};
+        .portion_pieces = track == wire::Track::entries ? kPortionPieces() : 0};
     way = incoming_.try_emplace({from, track}, FreightReceiver(options), TimePoint{}).first;
   }
   Incoming& incoming = way->second;

@@ -5,18 +5,19 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
 // Of the window, in pieces.
-constexpr std::uint64_t kWindowMin = 4;
+constexpr Tunable<std::uint64_t> kWindowMin{"peer_chunk_window_min", 4};
 constexpr std::uint64_t kWindowFirst = 8;
-constexpr std::uint64_t kWindowMax = wire::kPiecesUnderWayMax;
+constexpr Tunable<std::uint64_t> kWindowMax{"peer_chunk_window_max", wire::kPiecesUnderWayMax};
 // Before anything is known of the link.
 constexpr Duration kFirstGuess = milliseconds(100);
 // Nothing has arrived for so long: whoever wants it there has to begin anew.
-constexpr Duration kPatience = seconds(3);
+constexpr Tunable<Duration> kPatience{"peer_chunk_timeout", seconds(3)};
 constexpr Duration kSparedMax = seconds(1);
 
 // `size` bytes from `from` on, of all parts together.
@@ -117,8 +118,8 @@ void FreightSender::measure(Duration took) {
   fastest_ = std::min(fastest_, took);
   const std::uint64_t step = std::max<std::uint64_t>(1, options_.piece_bytes / 2);
   const bool queues = took - fastest_ > options_.queue_max;
-  window_ = std::clamp(queues ? window_ - step : window_ + step, kWindowMin * options_.piece_bytes,
-                       kWindowMax * options_.piece_bytes);
+  window_ = std::clamp(queues ? window_ - step : window_ + step,
+                       kWindowMin() * options_.piece_bytes, kWindowMax() * options_.piece_bytes);
 }
 
 void FreightSender::go_on_at(std::uint64_t offset) {
@@ -129,11 +130,11 @@ void FreightSender::go_on_at(std::uint64_t offset) {
 
 bool FreightSender::look(TimePoint now) {
   if (done()) return !is_over(now);
-  if (now - moved_at_ >= kPatience) return false;
+  if (now - moved_at_ >= kPatience()) return false;
   const Duration late = std::max(2 * kFirstGuess, 3 * last_);
   if (under_way_.empty() || now - under_way_.front().at < late) return true;
   under_way_.clear();
-  window_ = kWindowMin * options_.piece_bytes;
+  window_ = kWindowMin() * options_.piece_bytes;
   go_on_at(arrived_);
   pump(now);
   return true;
