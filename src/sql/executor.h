@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/instruments.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "sql/result.h"
@@ -80,7 +81,7 @@ class Executor {
   // Call this every kUploadAgeInterval while uploads are held, to drop abandoned ones. Returns
   // whether any is left.
   virtual bool age_uploads() = 0;
-  static constexpr Duration kUploadAgeInterval = seconds(10);
+  static constexpr Tunable<Duration> kUploadAgeInterval{"upload_age_interval", seconds(10)};
 
   // The rest may be called from any thread.
   // If so, an empty batch must come first, to start the change log (sql/changes/change_log.h).

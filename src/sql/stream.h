@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/blob.h"
+#include "base/instruments.h"
 #include "sql/generated_key.h"
 #include "sql/result.h"
 
@@ -118,7 +119,7 @@ struct ChangedRow {
 
   friend bool operator==(const ChangedRow&, const ChangedRow&) = default;
 };
-inline constexpr std::size_t kChangedRowsMax = 32;
+inline constexpr Tunable<std::size_t> kChangedRowsMax{"locked_rows_max", 32};
 
 // A job suspends its open transaction if its statements stay within these bounds.
 struct Suspension {

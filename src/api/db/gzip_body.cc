@@ -3,12 +3,13 @@
 #include <utility>
 
 #include "api/text/gzip.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
 // Decompressing this much takes about a millisecond.
-constexpr std::size_t kGunzipChunkBytes = 256u << 10;
+constexpr Tunable<std::size_t> kGunzipChunkBytes{"gunzip_chunk_bytes", 256u << 10};
 
 class GunzipStream final : public BodyRest, public std::enable_shared_from_this<GunzipStream> {
  public:
@@ -16,7 +17,7 @@ class GunzipStream final : public BodyRest, public std::enable_shared_from_this<
       : held_(std::move(begins)), unread_(held_), rest_(std::move(rest)) {}
 
   void next(Got got) override {
-    Result<std::string> chunk = reader_.read(unread_, kGunzipChunkBytes);
+    Result<std::string> chunk = reader_.read(unread_, kGunzipChunkBytes());
     if (!chunk || !chunk->empty()) return got(std::move(chunk));
     if (!rest_) {
       if (Status whole = reader_.finish(); !whole)
@@ -46,7 +47,7 @@ bool is_gzip(std::string_view body) {
 }
 
 std::string gzip_prefix(std::string_view body, std::size_t bytes) {
-  body = body.substr(0, kGunzipChunkBytes);
+  body = body.substr(0, kGunzipChunkBytes.production());
   return GzipReader().read(body, bytes).value_or("");
 }
 

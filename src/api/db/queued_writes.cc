@@ -18,6 +18,7 @@
 #include "api/text/go_format.h"
 #include "base/codec.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "node/write/write.h"
 #include "sql/answer_codec.h"
 #include "sql/long_result.h"
@@ -29,15 +30,15 @@ namespace lockstep::api {
 namespace {
 
 // A client whose write does not fit waits, as it does for rqlite, and looks this often.
-constexpr Duration kFullPause = milliseconds(10);
+constexpr Tunable<Duration> kFullPause{"queue_full_pause", milliseconds(10)};
 // A batch is sent again if the leader neither answers nor reports that it is still running it for
 // this long, plus the time that the batch takes to get there.
-constexpr Duration kLeaderWait = seconds(5);
+constexpr Tunable<Duration> kLeaderWait{"queue_leader_timeout", seconds(5)};
 constexpr std::size_t kSlowestBytesPerMs = 1'000;
 // On a batch, which is of many clients: its sender has users, and has judged each.
 constexpr char kJudgedHeader[] = "lockstep-judged";
 // Of a leader's word on a batch, where a statement takes a few bytes.
-constexpr std::size_t kLongReply = 16u << 10;
+constexpr Tunable<std::size_t> kLongReply{"queue_reply_offload_bytes", 16u << 10};
 // Between nodes: the batch was cancelled or ran out of time, and was rolled back.
 constexpr unsigned kBatchStopped = 409;
 // Each may be kilobytes in JSON.
@@ -91,7 +92,7 @@ void put_and_wait(Context& context, ExchangePtr exchange, std::string command) {
 void put(Context& context, ExchangePtr exchange, std::string command) {
   WriteQueue& queue = *context.options.queue;
   if (const auto why = queue.refuses(command.size())) {
-    const TimePoint next = context.clock.now() + kFullPause;
+    const TimePoint next = context.clock.now() + kFullPause();
     const bool patient = next < exchange->started + exchange->params.timeout;
     if (why->code != Errc::busy || !patient || exchange->client_left())
       return exchange->responder.answer(text_response(503, why->text));
@@ -182,7 +183,7 @@ void write_batch(Context& context, ExchangePtr exchange, std::string command) {
 }
 
 void write_in_order(Context& context, ExchangePtr exchange, std::string command) {
-  constexpr Duration kOvertakenWait = milliseconds(200);
+  constexpr Tunable<Duration> kOvertakenWait{"upload_reorder_wait", milliseconds(200)};
   const auto piece = wire::piece_in(command);
   if (!piece) return write_batch(context, std::move(exchange), std::move(command));
   const PieceOrder::Place place{std::string(piece->load), piece->offset,
@@ -192,7 +193,7 @@ void write_in_order(Context& context, ExchangePtr exchange, std::string command)
   };
   if (context.piece_order.pass(place, std::move(propose))) return;
   context.options.turns->at(
-      context.clock.now() + kOvertakenWait,
+      context.clock.now() + kOvertakenWait(),
       context.life.guard([&context, place] { context.piece_order.give_up(place); }));
 }
 
@@ -291,7 +292,7 @@ void carry_out(Context& context, std::string command, node::AnswerFn done,
                std::shared_ptr<sql::Demand> client) {
   if (context.leads())
     return context.node.write(std::move(command), std::move(done), std::move(client));
-  const Duration wait = kLeaderWait + milliseconds(command.size() / kSlowestBytesPerMs);
+  const Duration wait = kLeaderWait() + milliseconds(command.size() / kSlowestBytesPerMs);
   wire::Forward request;
   request.method = "POST";
   request.target = "/db/queue";
@@ -301,7 +302,7 @@ void carry_out(Context& context, std::string command, node::AnswerFn done,
       std::move(request), wait,
       context.life.guard(
           [&context, done = std::move(done)](Result<wire::ForwardReply> reply) mutable {
-            const bool is_long = reply && reply->body.size() >= kLongReply;
+            const bool is_long = reply && reply->body.size() >= kLongReply();
             work_then(
                 context, is_long, [whole = std::move(reply)] { return answer_of(whole); },
                 std::move(done));

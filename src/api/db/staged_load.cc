@@ -10,8 +10,11 @@
 #include "api/request/write_queue.h"
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/duration.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/write/write.h"
+#include "sql/executor.h"
 #include "sql/load_errors.h"
 #include "wire/command_header.h"
 #include "wire/compression.h"
@@ -21,18 +24,28 @@ namespace lockstep::api {
 namespace {
 
 // Pieces under way: while one is written to the disks, another one travels and a third is applied.
-constexpr std::size_t kPiecesMax = 16;
+constexpr Tunable<std::size_t> kPiecesMax{"upload_window_max", 16};
 // The leader may refuse the upload, so the first piece is short and goes alone.
-constexpr std::size_t kFirstPieceBytes = 4u << 10;
-constexpr Duration kLookInterval = seconds(1);
-constexpr Duration kPause = milliseconds(100);
-constexpr std::size_t kTakenBeforeWider = 32;
+constexpr Tunable<std::size_t> kFirstPieceBytes{"upload_first_chunk_bytes", 4u << 10};
+constexpr Tunable<Duration> kPause{"upload_retry_pause", milliseconds(100)};
+constexpr Tunable<std::size_t> kTakenBeforeWider{"upload_window_growth_chunks", 32};
+
 // An upload ends if its client sends nothing for this long, or if its chunks are refused for this
 // long. A chunk that the leader has queued waits without a limit, like any other write.
-constexpr Duration kPatience = seconds(60);
+Duration upload_timeout() {
+  return 6 * sql::Executor::kUploadAgeInterval();
+}
+
+std::string upload_timeout_text() {
+  const Duration timeout = upload_timeout();
+  return timeout == seconds(60) ? "60 s" : to_string(timeout);
+}
+
 // The leader drops an upload that it does not hear of (sql::Uploads::kAgeMax), however slow its
 // client is.
-constexpr Duration kLongestSilence = seconds(20);
+Duration longest_silence() {
+  return 2 * sql::Executor::kUploadAgeInterval();
+}
 
 class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
  public:
@@ -106,9 +119,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   // `early`: not a whole one.
   void pack(bool early) {
     const std::size_t usual = context_.options.staged_piece_bytes;
-    const std::size_t whole = bytes_ == 0 ? std::min(kFirstPieceBytes, usual) : usual;
+    const std::size_t whole = bytes_ == 0 ? std::min(kFirstPieceBytes(), usual) : usual;
     const bool is_due = gathered_.size() >= whole || ((early || !rest_) && !gathered_.empty());
-    if (packing_ || !is_due || pieces_.size() >= kPiecesMax) return;
+    if (packing_ || !is_due || pieces_.size() >= kPiecesMax()) return;
     packing_ = true;
     struct Aside {
       std::string plain;
@@ -128,7 +141,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     bytes_ += aside->plain.size();
     // To compress takes longer than a quick disk needs for the difference: it is done in the time
     // that this piece would wait for the network anyway.
-    const bool would_wait = pieces_.size() >= kPiecesMax * 3 / 4 &&
+    const bool would_wait = pieces_.size() >= kPiecesMax() * 3 / 4 &&
                             context_.node.core().membership().members.size() > 1;
     context_.node.aside(
         [aside, name = name_, offset, would_wait, has_key = !options_.key.empty()] {
@@ -198,16 +211,16 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void widen() {
     if (window_ < safe_window_) {
       window_ = safe_window_;
-    } else if (++taken_ % kTakenBeforeWider == 0) {
-      window_ = std::min(window_ + 1, kPiecesMax);
+    } else if (++taken_ % kTakenBeforeWider() == 0) {
+      window_ = std::min(window_ + 1, kPiecesMax());
     }
   }
 
   void pause() {
     const TimePoint now = context_.clock.now();
     if (!refused_since_) refused_since_ = now;
-    if (now >= *refused_since_ + kPatience) return give_up_refused();
-    later(kPause, [](StagedLoad& self) {
+    if (now >= *refused_since_ + upload_timeout()) return give_up_refused();
+    later(kPause(), [](StagedLoad& self) {
       self.pausing_ = false;
       // Where there is room for few, later ones would take it from the first again and again.
       self.safe_window_ = std::exchange(self.window_, 1) / 2;
@@ -239,9 +252,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
     const bool has_run = error.code == Errc::invalid || error.failed_in_execution;
     if (!has_run && (error.code == Errc::unknown || error.code == Errc::timeout))
       may_be_loaded_ = true;
-    if (!retries_end_) retries_end_ = now + kPatience;
+    if (!retries_end_) retries_end_ = now + upload_timeout();
     if (!has_run && now < *retries_end_)
-      return later(kPause, [](StagedLoad& self) { self.finish(); });
+      return later(kPause(), [](StagedLoad& self) { self.finish(); });
     if (may_be_loaded_)
       error.code = Errc::unknown;
     else if (error.code == Errc::unknown)
@@ -250,7 +263,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   }
 
   void look() {
-    later(kLookInterval, [](StagedLoad& self) {
+    later(sql::Executor::kUploadAgeInterval() / 10, [](StagedLoad& self) {
       self.judge();
       if (self.done_) self.look();
     });
@@ -259,18 +272,20 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void judge() {
     const TimePoint now = context_.clock.now();
     if (finishing_) return;
-    if (reading_ && pieces_.empty() && now >= asked_ + kPatience)
-      return give_up({Errc::timeout, "the client sent no data for 60 s; nothing was loaded"});
-    if (!pieces_.empty() && now >= std::max(moved_, asked_) + kPatience) {
+    if (reading_ && pieces_.empty() && now >= asked_ + upload_timeout())
+      return give_up({Errc::timeout, "the client sent no data for " + upload_timeout_text() +
+                                         "; nothing was loaded"});
+    if (!pieces_.empty() && now >= std::max(moved_, asked_) + upload_timeout()) {
       if (LOCKSTEP_BUG(load_waits_as_write)) return give_up_refused();
       if (client_ != nullptr && client_->has_ended()) return give_up(node::client_disconnected());
     }
-    if (now >= sent_ + kLongestSilence) pack(true);
+    if (now >= sent_ + longest_silence()) pack(true);
   }
 
   void give_up_refused() {
-    give_up({Errc::busy, why_.text.empty() ? "the leader accepted no chunk of the file for 60 s; "
-                                             "nothing was loaded. Check that it has a leader"
+    give_up({Errc::busy, why_.text.empty() ? "the leader accepted no chunk of the file for " +
+                                                 upload_timeout_text() +
+                                                 "; nothing was loaded. Check that it has a leader"
                                            : why_.text});
   }
 
@@ -300,9 +315,9 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   std::uint64_t hash_ = 0;
   std::uint64_t crc_ = 0;  // Unlike the hash, it does not depend on where the pieces end.
   std::size_t under_way_ = 0;
-  std::size_t window_ = 1;                // so many may be under way
-  std::size_t safe_window_ = kPiecesMax;  // half of that at the last refusal
-  std::size_t taken_ = 0;                 // pieces, since then
+  std::size_t window_ = 1;                  // so many may be under way
+  std::size_t safe_window_ = kPiecesMax();  // half of that at the last refusal
+  std::size_t taken_ = 0;                   // pieces, since then
   bool reading_ = false;
   bool packing_ = false;
   bool pausing_ = false;  // something went wrong: nothing is sent until all are answered

@@ -12,14 +12,16 @@
 #include "api/request/long_answers.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "base/no_memory.h"
 #include "node/read/lag.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr Duration kQueryWait = seconds(10);  // of a linearizable read, to see its index applied
-constexpr Duration kRequestWait = seconds(1);
+// Of a linearizable read, to see its index applied.
+constexpr Tunable<Duration> kQueryWait{"read_apply_timeout", seconds(10)};
+constexpr Tunable<Duration> kRequestWait{"request_read_timeout", seconds(1)};
 
 // Precondition: key_of() the request is none or good, where it may write.
 ParseOptions parse_options(const Exchange& exchange, wire::CommandKind kind) {
@@ -228,7 +230,7 @@ void read_at_index(Context& context, ExchangePtr exchange, std::string command) 
     exchange->responder.answer(
         results_response(context, *exchange, nullptr, "timeout waiting for fsm"));
   };
-  context.node.when_applied(index, kQueryWait, context.life.guard(std::move(done)));
+  context.node.when_applied(index, kQueryWait(), context.life.guard(std::move(done)));
 }
 
 void read(Context& context, ExchangePtr exchange, node::ReadLevel level, std::string&& command,
@@ -262,8 +264,8 @@ void when_seen(Context& context, ExchangePtr exchange, Next next) {
 
 // How long a linearizable read of /db/request waits. kRequestWait is shorter than an election.
 Duration request_wait(const Context& context, const Exchange& exchange) {
-  if (!survives_failover(context, exchange)) return kRequestWait;
-  return std::clamp(exchange.params.timeout, kRequestWait, kQueryWait);
+  if (!survives_failover(context, exchange)) return kRequestWait();
+  return std::clamp(exchange.params.timeout, kRequestWait(), kQueryWait());
 }
 
 void read_or_write(Context& context, ExchangePtr exchange, node::ReadLevel level,
@@ -289,8 +291,8 @@ void query(Context& context, ExchangePtr exchange, Result<std::string>&& command
   if (auto refusal = refusal_of(command)) return exchange->responder.answer(std::move(*refusal));
   const auto level = level_of(context, *exchange);
   if (needs_leader(context, *exchange, level)) return pass_on(context, std::move(exchange));
-  Duration wait = exchange->params.linearizable_timeout.value_or(kQueryWait);
-  if (wait <= Duration::zero()) wait = kRequestWait;
+  Duration wait = exchange->params.linearizable_timeout.value_or(kQueryWait());
+  if (wait <= Duration::zero()) wait = kRequestWait();
   if (exchange->params.min_index == 0)
     return read(context, std::move(exchange), level, std::move(*command), wait);
   when_seen(context, std::move(exchange),

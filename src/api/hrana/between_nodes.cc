@@ -11,13 +11,14 @@
 #include "api/request/aside.h"
 #include "api/request/client_options.h"
 #include "api/request/replies.h"
+#include "base/instruments.h"
 #include "node/stream/streams.h"
 
 namespace lockstep::api::hrana {
 namespace {
 
 // The owner first reports a request that is still running within 2 s, and then every second.
-constexpr Duration kOwnerSilenceMax = milliseconds(2'500);
+constexpr Tunable<Duration> kOwnerSilenceMax{"hrana_owner_timeout", milliseconds(2'500)};
 // It reports nothing while the request is on its way, so a long body gets a second for each 4 MiB.
 constexpr unsigned kBytesPerSecondLog2 = 22;
 
@@ -92,7 +93,7 @@ void ask_owner(Context& context, ExchangePtr exchange, NodeId owner, LostFn on_l
   auto send = [&context, owner = std::move(owner), on_lost = std::move(on_lost)](
                   ExchangePtr asked, std::string body) mutable {
     const Duration limit =
-        kOwnerSilenceMax + seconds(static_cast<std::int64_t>(body.size() >> kBytesPerSecondLog2));
+        kOwnerSilenceMax() + seconds(static_cast<std::int64_t>(body.size() >> kBytesPerSecondLog2));
     wire::Forward forward;
     forward.method = asked->request.method;
     forward.target = asked->request.target;

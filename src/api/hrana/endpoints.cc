@@ -17,6 +17,7 @@
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "base/no_memory.h"
 #include "base/rng.h"
 #include "node/stream/streams.h"
@@ -186,8 +187,10 @@ void continue_here(Context& context, ExchangePtr exchange, Pipeline pipeline, Ba
     const Sessions::Spent spent = *found;
     found->is_ended = found->is_ended || ends_transaction(pipeline);
     // The client has lost a response, so it can never learn the stream's next baton.
-    if (sessions.was_last_used(spent.stream, baton))
+    if (sessions.was_last_used(spent.stream, baton)) {
+      if (!streams.is_autocommit(spent.stream)) LOCKSTEP_DEFENCE(reused_baton_ends_transaction);
       streams.close(spent.stream, "one of its batons was used twice");
+    }
     if (reports) return refuse(*exchange, failure_of_spent(spent));
     lost = {.cause = spent.was_used ? "one of its batons was used twice" : spent.reason,
             .is_unused = !spent.was_used,

@@ -89,6 +89,12 @@ Failure failure_of(const node::StreamError& error) {
   std::unreachable();
 }
 
+std::string size_text(std::size_t bytes) {
+  constexpr std::size_t kMiB = std::size_t{1} << 20U;
+  return bytes % kMiB == 0 ? std::to_string(bytes / kMiB) + " MiB"
+                           : std::to_string(bytes) + " bytes";
+}
+
 void append_error(std::string& out, const Failure& failure) {
   out += R"({"message":)";
   append_json_string(out, failure.message);

@@ -1,6 +1,7 @@
 // The errors of Hrana, with the codes that docs/guide/transactions.md lists. Pure; any thread.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -41,6 +42,9 @@ struct Failure {
 Failure failure(Code code, std::string_view message);
 // An error of SQLite keeps its message unchanged, because ORMs match on it.
 Failure failure_of(const node::StreamError& error);
+
+// A limit for a message: "64 MiB", or "2000 bytes" if it is not a multiple of 1 MiB.
+std::string size_text(std::size_t bytes);
 
 // Appends the protocol's Error object.
 void append_error(std::string& out, const Failure& failure);

@@ -100,7 +100,7 @@ void Predictor::passed(const Step& step) {
 
 void Predictor::passed(std::size_t statement_bytes) {
   const auto earned = static_cast<std::int64_t>(2 * (statement_bytes + kStepOverheadBytes));
-  credit_ = std::min(credit_ + earned, kLookAheadBytesMax);
+  credit_ = std::min(credit_ + earned, kLookAheadBytesMax());
 }
 
 }  // namespace lockstep::api::hrana

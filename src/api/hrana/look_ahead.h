@@ -12,12 +12,13 @@
 #include <vector>
 
 #include "api/hrana/pipeline.h"
+#include "base/instruments.h"
 #include "node/stream/stream_types.h"
 
 namespace lockstep::api::hrana {
 
 // The most that one prediction looks at, in bytes of commands and an overhead for each step.
-inline constexpr std::int64_t kLookAheadBytesMax = 256 << 10;
+inline constexpr Tunable<std::int64_t> kLookAheadBytesMax{"hrana_look_ahead_bytes", 256 << 10};
 
 class Predictor {
  public:
@@ -43,7 +44,7 @@ class Predictor {
   bool add(std::string command);
   bool pay(std::size_t bytes);
 
-  std::int64_t credit_ = kLookAheadBytesMax;
+  std::int64_t credit_ = kLookAheadBytesMax();
   node::LookAhead wanted_;  // What is left of it, in the current prediction.
   std::vector<std::string> commands_;
 };

@@ -23,6 +23,9 @@
 namespace lockstep::api::hrana {
 namespace {
 
+// Of one SQL text, and of one statement with its arguments.
+constexpr Tunable<std::size_t> kStatementBytesMax{"hrana_statement_bytes_max", kCommandBytesMax};
+
 using Json = JsonTree::Value;
 
 // In the order of their enumerations.
@@ -180,7 +183,7 @@ class PipelineReader {
     exceeded_limit_ = true;
     return wrong("", fmt::format("exceeds the limit of {} {}", limit, what));
   }
-  Status count_step() { return within(++steps_, kStepsMax, "requests and steps in one body"); }
+  Status count_step() { return within(++steps_, kStepsMax(), "requests and steps in one body"); }
 
   Status read_operation(Json request) {
     using enum Operation::Kind;
@@ -213,7 +216,7 @@ class PipelineReader {
     TRY_ASSIGN(const Json text, member(object, "sql", JsonType::string));
     if (text.text().contains('\0'))
       return wrong("sql", "contains a zero byte; pass such a value as an argument");
-    TRY(within(text.text().size(), kCommandBytesMax, "bytes of SQL"));
+    TRY(within(text.text().size(), kStatementBytesMax(), "bytes of SQL"));
     if (const auto deep = sql::find_too_deep(text.text(), sql::kAdmittedNesting))
       return wrong("sql", "is nested too deeply: " + deep->reason);
     digest_.add(text.text());
@@ -256,7 +259,7 @@ class PipelineReader {
     step.has_update_or_delete = is_update_or_delete(text);
     digest_.add(wire::digest_of(step.command));
     digest_.add(step.wants_rows ? 1U : 0U);
-    return within(step.command.size(), kCommandBytesMax, "bytes of SQL and arguments");
+    return within(step.command.size(), kStatementBytesMax(), "bytes of SQL and arguments");
   }
 
   Status read_batch(Json parent, Operation& operation) {
@@ -276,8 +279,8 @@ class PipelineReader {
   // `step` is the index of the step that the condition guards.
   Status read_condition(Json object, std::size_t step, std::size_t depth, Condition& condition) {
     using enum Condition::Kind;
-    TRY(within(depth, kConditionDepthMax, "nested conditions"));
-    TRY(within(++conditions_, kConditionsMax, "conditions in one body"));
+    TRY(within(depth, kConditionDepthMax(), "nested conditions"));
+    TRY(within(++conditions_, kConditionsMax(), "conditions in one body"));
     TRY_ASSIGN(condition.kind, type_of<Condition::Kind>(object, kConditionNames));
     const auto read_operand = [&](Json each) {
       return read_condition(each, step, depth + 1, condition.operands.emplace_back());

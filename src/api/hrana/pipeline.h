@@ -13,14 +13,15 @@
 #include <vector>
 
 #include "api/hrana/failure.h"
+#include "base/instruments.h"
 
 namespace lockstep::api::hrana {
 
 // Of the requests and batch steps in one body, together.
-inline constexpr std::size_t kStepsMax = 250'000;
+inline constexpr Tunable<std::size_t> kStepsMax{"hrana_steps_max", 250'000};
 // Of the conditions in one body, counting those inside others.
-inline constexpr std::size_t kConditionsMax = 1'000'000;
-inline constexpr std::size_t kConditionDepthMax = 64;
+inline constexpr Tunable<std::size_t> kConditionsMax{"hrana_conditions_max", 1'000'000};
+inline constexpr Tunable<std::size_t> kConditionDepthMax{"hrana_condition_depth_max", 64};
 
 // A request of version 1 has no baton. It becomes its one operation, followed by `close`.
 enum class Endpoint : std::uint8_t { pipeline, cursor, v1_execute, v1_batch };

@@ -20,6 +20,7 @@
 #include "api/request/replies.h"
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "base/no_memory.h"
 #include "node/stream/streams.h"
 #include "sql/util/script.h"
@@ -30,7 +31,7 @@ namespace lockstep::api::hrana {
 namespace {
 
 // A client that only closes its half of the connection still gets the response to a short request.
-constexpr Duration kHalfCloseGrace = milliseconds(100);
+constexpr Tunable<Duration> kHalfCloseGrace{"hrana_half_close_grace", milliseconds(100)};
 
 // The statements of a `sequence`.
 struct SequenceReader {
@@ -168,7 +169,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   void submit(std::string command) {
     if (exchange_->client_left() && !has_run_ahead_ &&
-        context_.clock.now() - exchange_->started >= kHalfCloseGrace)
+        context_.clock.now() - exchange_->started >= kHalfCloseGrace())
       streams_.close(stream_, "its client disconnected during a request");
     if (operation().kind == Operation::Kind::describe)
       return streams_.describe(stream_, std::move(command), then(&PipelineRun::on_reply));

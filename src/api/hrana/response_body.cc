@@ -4,11 +4,12 @@
 
 #include "api/text/go_format.h"
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::api::hrana {
 namespace {
 
-constexpr std::size_t kPieceBytes = 64U << 10U;
+constexpr Tunable<std::size_t> kPieceBytes{"hrana_response_chunk_bytes", 64U << 10U};
 constexpr std::size_t kUsualBodyBytes = 480;
 // Version 1 reports a failed statement with an HTTP status. That status is the first member of the
 // body, because only the body is stored with an idempotency key.
@@ -50,7 +51,7 @@ Response finished_response(std::string body) {
 
 void ResponseBody::Pieces::append(std::string text) {
   size += text.size();
-  if (!all.empty() && all.back().size() + text.size() <= kPieceBytes)
+  if (!all.empty() && all.back().size() + text.size() <= kPieceBytes())
     all.back() += text;
   else
     all.push_back(std::move(text));

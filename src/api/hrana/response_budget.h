@@ -12,19 +12,19 @@
 
 #include "api/hrana/failure.h"
 #include "api/http/options.h"
+#include "base/instruments.h"
 
 namespace lockstep::api::hrana {
 
 // A statement whose result would make the response longer than this fails.
-inline constexpr std::size_t kResponseBytesMax = 64U << 20U;
+inline constexpr Tunable<std::size_t> kResponseBytesMax{"hrana_response_bytes_max", 64U << 20U};
 // A result or an error this short is never refused, so the outcome of a COMMIT is always told.
 inline constexpr std::size_t kShortResultBytes = 256;
 
 inline Failure result_too_large() {
   return failure(kResponseTooLarge,
                  "the statement was executed, but its result would make the response longer than " +
-                     std::to_string(kResponseBytesMax >> 20U) +
-                     " MiB; select fewer rows at a time");
+                     size_text(kResponseBytesMax()) + "; select fewer rows at a time");
 }
 
 inline Failure no_memory_for_result() {
@@ -39,16 +39,16 @@ class ResponseBudget {
   explicit ResponseBudget(const HandlerOptions& options) : options_(options) {}
 
   [[nodiscard]] static std::size_t bytes_left(std::size_t size) {
-    return kResponseBytesMax - std::min(size, kResponseBytesMax);
+    return kResponseBytesMax() - std::min(size, kResponseBytesMax());
   }
   // Whether there is room for the results of statements that run ahead, which cannot be refused.
   [[nodiscard]] bool may_look_ahead(std::size_t size) const {
-    return !is_short_of_memory_ && bytes_left(size) >= kLookAheadRoomBytes;
+    return !is_short_of_memory_ && bytes_left(size) >= kResponseBytesMax() / 4;
   }
 
   // Counts a result and its JSON until the next call of grow(). Returns false if there is no room.
   bool begin_rendering(std::uint64_t weight) {
-    return take(std::min<std::uint64_t>(weight, 2 * kResponseBytesMax), rendering_);
+    return take(std::min<std::uint64_t>(weight, 2 * kResponseBytesMax()), rendering_);
   }
   // Returns false if the response cannot grow by `bytes`.
   bool grow(std::size_t size, std::size_t bytes) {
@@ -67,11 +67,11 @@ class ResponseBudget {
 
  private:
   // A response counts towards the memory budget in steps of at least this size.
-  static constexpr std::size_t kMemoryStepBytes = 256U << 10U;
-  static constexpr std::size_t kLookAheadRoomBytes = 16U << 20U;
+  static constexpr Tunable<std::size_t> kMemoryStepBytes{"hrana_response_memory_step_bytes",
+                                                         256U << 10U};
 
   bool take(std::uint64_t bytes, std::shared_ptr<void>& memory) {
-    if (bytes < kMemoryStepBytes || !options_.take_memory) return true;
+    if (bytes < kMemoryStepBytes() || !options_.take_memory) return true;
     memory = options_.take_memory(bytes, MemoryFor::answer);
     is_short_of_memory_ = memory == nullptr;
     return !is_short_of_memory_;

@@ -9,12 +9,13 @@
 #include "api/text/go_format.h"
 #include "base/base64.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "base/utf8.h"
 
 namespace lockstep::api::hrana {
 namespace {
 
-constexpr std::size_t kSampledCells = 1024;
+constexpr Tunable<std::size_t> kSampledCells{"hrana_sampled_cells", 1024};
 constexpr std::size_t kUsualResultBytes = 256;
 constexpr std::uint64_t kBytesPerValue = sizeof(sql::Cell) + 40;
 
@@ -157,7 +158,7 @@ std::uint64_t weight_of(const sql::StatementOutcome& outcome) {
     return description->columns.bytes() + (description->parameters.size() * kBytesPerValue);
   const auto* const rows = std::get_if<sql::Rows>(&outcome.result.outcome);
   if (rows == nullptr) return 0;
-  const std::size_t sampled = std::min(rows->cells.size(), kSampledCells);
+  const std::size_t sampled = std::min(rows->cells.size(), kSampledCells());
   std::uint64_t bytes = 0;
   for (const sql::Cell& cell : std::span(rows->cells).first(sampled))
     bytes += kBytesPerValue + (2 * content_size(cell));

@@ -50,7 +50,7 @@ void Sessions::remember(const SpentKey& key, Spent spent) {
   if (!spent_.insert_or_assign(key, std::move(spent)).second) return;
   spent_order_.push_back(key);
   CHECK(spent_order_.size() == spent_.size());
-  if (spent_order_.size() <= kSpentBatonsMax) return;
+  if (spent_order_.size() <= kSpentBatonsMax()) return;
   spent_.erase(spent_order_.front());
   spent_order_.pop_front();
 }
@@ -136,11 +136,11 @@ std::expected<void, Failure> Sessions::StoredSql::apply(Operation& operation) {
     return std::unexpected(failure(
         kInvalidRequest, fmt::format("sql_id {} is in use; free it with close_sql", *sql.id)));
   bytes += sql.text->size() + kStoredTextOverhead;
-  if (texts.size() <= kStoredTextsMax && bytes <= kStoredBytesMax) return {};
+  if (texts.size() <= kStoredTextsMax() && bytes <= kStoredBytesMax()) return {};
   return std::unexpected(failure(
       kRequestTooLarge,
-      fmt::format("a stream can store {} SQL texts with {} MiB in total; free some with close_sql",
-                  kStoredTextsMax, kStoredBytesMax >> 20U)));
+      fmt::format("a stream can store {} SQL texts with {} in total; free some with close_sql",
+                  kStoredTextsMax(), size_text(kStoredBytesMax()))));
 }
 
 std::expected<void, Failure> Sessions::resolve_stored_sql(node::StreamId stream,
@@ -152,11 +152,11 @@ std::expected<void, Failure> Sessions::resolve_stored_sql(node::StreamId stream,
     if (auto applied = stored.apply(operation); !applied) return applied;
   CHECK(stored.texts.empty() == (stored.bytes == 0));
   const std::size_t all_bytes = stored_bytes_ - session.stored.bytes + stored.bytes;
-  if (all_bytes > kAllStoredBytesMax)
+  if (all_bytes > kAllStoredBytesMax())
     return std::unexpected(
-        failure(kUnavailable, fmt::format("the SQL stored by all streams would exceed {} MiB; "
+        failure(kUnavailable, fmt::format("the SQL stored by all streams would exceed {}; "
                                           "close unused streams, or send the SQL text itself",
-                                          kAllStoredBytesMax >> 20U)));
+                                          size_text(kAllStoredBytesMax()))));
   stored_bytes_ = all_bytes;
   session.stored = std::move(stored);
   return {};

@@ -18,14 +18,19 @@
 #include "api/hrana/baton.h"
 #include "api/hrana/failure.h"
 #include "api/hrana/pipeline.h"
+#include "base/instruments.h"
 #include "node/stream/stream_types.h"
 
 namespace lockstep::api::hrana {
 
-inline constexpr std::size_t kStoredTextsMax = 1'000;           // Of one stream.
-inline constexpr std::size_t kStoredBytesMax = 16U << 20U;      // Of one stream.
-inline constexpr std::size_t kAllStoredBytesMax = 128U << 20U;  // Of all streams.
-inline constexpr std::size_t kSpentBatonsMax = 32'768;          // Older ones are forgotten.
+// Of one stream.
+inline constexpr Tunable<std::size_t> kStoredTextsMax{"hrana_stored_texts_max", 1'000};
+// Of one stream.
+inline constexpr Tunable<std::size_t> kStoredBytesMax{"hrana_stored_bytes_max", 16U << 20U};
+// Of all streams.
+inline constexpr Tunable<std::size_t> kAllStoredBytesMax{"hrana_all_stored_bytes_max", 128U << 20U};
+// Older ones are forgotten.
+inline constexpr Tunable<std::size_t> kSpentBatonsMax{"hrana_spent_batons_max", 32'768};
 
 class Sessions {
  public:

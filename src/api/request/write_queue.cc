@@ -9,6 +9,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/long_result.h"
 #include "sql/util/sql_text.h"
 #include "wire/joined_command.h"
@@ -18,11 +19,12 @@ namespace {
 
 using namespace std::string_view_literals;
 
-constexpr Duration kRetryPause = milliseconds(50);  // doubled each time
-constexpr Duration kRetryPauseMax = seconds(1);
+// Doubled each time.
+constexpr Tunable<Duration> kRetryPause{"queue_retry_pause", milliseconds(50)};
+constexpr Tunable<Duration> kRetryPauseMax{"queue_retry_pause_max", seconds(1)};
 
 Duration pause_after(unsigned tries) {
-  return std::min<Duration>(kRetryPause * (1u << std::min(tries, 10u)) / 2, kRetryPauseMax);
+  return std::min<Duration>(kRetryPause() * (1u << std::min(tries, 10u)) / 2, kRetryPauseMax());
 }
 
 std::string_view first_error(const sql::CommandResult& result) {
@@ -57,9 +59,9 @@ bool has_word(std::string_view text, std::string_view word) {
 // connection: SAVEPOINT, RELEASE, ROLLBACK TO, PRAGMA, ATTACH, CREATE TEMP. The words may also be a
 // value's, which costs little; so does a long command that is not searched.
 bool may_reach_others(std::string_view command) {
-  constexpr std::size_t kLookedThrough = 64 << 10;
+  constexpr Tunable<std::size_t> kLookedThrough{"queue_searched_bytes_max", 64 << 10};
   constexpr std::array kWords = {"savepoint"sv, "release"sv, "rollback"sv, "pragma"sv};
-  if (command.size() > kLookedThrough) return true;
+  if (command.size() > kLookedThrough()) return true;
   const auto same = [](char a, char lower) { return a == lower || a == lower - 'a' + 'A'; };
   const auto contains = [&](std::string_view word) {
     return !std::ranges::search(command, word, same).empty();
@@ -257,7 +259,7 @@ void WriteQueue::answered(Result<node::Answer> answer) {
 void WriteQueue::retry(const Error& error) {
   const bool is_final =
       error.code == Errc::invalid ||
-      (error.failed_in_execution && ++execution_failures_ >= kExecutionFailuresMax);
+      (error.failed_in_execution && ++execution_failures_ >= kExecutionFailuresMax());
   if (is_final && !given_up_) given_up_ = error.text;
   if (may_have_taken_effect(error)) is_in_doubt_ = true;
   sent_ = false;
@@ -309,7 +311,7 @@ WriteQueue::Summary WriteQueue::summary_of(const node::Answer& answer) {
           .statements = answer.result.statements.size(),
           .failed_whole = !answer.result.error.empty(),
           .errors = errors_in(answer.result),
-          .first_error = std::string(first_error(answer.result).substr(0, kErrorBytesMax))};
+          .first_error = std::string(first_error(answer.result).substr(0, kErrorBytesMax()))};
 }
 
 // Removes the first batch, whose outcome is known.

@@ -29,6 +29,7 @@
 #include <vector>
 
 #include "base/blob.h"
+#include "base/instruments.h"
 #include "base/log.h"
 #include "base/result.h"
 #include "env/clock.h"
@@ -108,8 +109,9 @@ class WriteQueue {
   // Of the newest requests with errors, oldest first.
   [[nodiscard]] const std::deque<Outcome>& failures() const { return failures_; }
   static constexpr std::size_t kFailuresMax = 256;
-  static constexpr std::size_t kErrorBytesMax = 500;  // a longer text is cut
-  static constexpr unsigned kExecutionFailuresMax = 10;
+  // A longer text is cut.
+  static constexpr Tunable<std::size_t> kErrorBytesMax{"queue_error_bytes_max", 500};
+  static constexpr Tunable<unsigned> kExecutionFailuresMax{"queue_execution_failures_max", 10};
 
  private:
   struct Item {

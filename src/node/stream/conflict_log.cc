@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "base/instruments.h"
 #include "node/common/types.h"
 #include "node/stream/step.h"
 
@@ -10,13 +11,13 @@ namespace lockstep::node {
 namespace {
 
 // At these limits, the text or subject whose last conflict is the oldest is forgotten.
-constexpr std::size_t kConflictTextsMax = 100;
-constexpr std::size_t kConflictSubjectsMax = 256;
+constexpr Tunable<std::size_t> kConflictTextsMax{"conflict_texts_max", 100};
+constexpr Tunable<std::size_t> kConflictSubjectsMax{"conflict_rows_max", 256};
 // A score rises if more than one in nine transactions conflicts.
 constexpr unsigned kScoreOfConflict = 8;
-constexpr unsigned kConflictsOfHotSubject = 3;
-constexpr unsigned kSubjectsOfHotText = 8;
-constexpr Duration kHotTime = seconds(10);
+constexpr Tunable<unsigned> kConflictsOfHotSubject{"hot_row_conflicts", 3};
+constexpr Tunable<unsigned> kSubjectsOfHotText{"hot_statement_rows", 8};
+constexpr Tunable<Duration> kHotTime{"hot_row_time", seconds(10)};
 
 std::string_view shortened_sql_of(const Blob& command) {
   return sql_of(command).substr(0, RequestStatus::kSqlBytesMax);
@@ -26,7 +27,7 @@ std::string_view shortened_sql_of(const Blob& command) {
 
 ConflictLog::Text& ConflictLog::counted(const Blob& command, TimePoint now) {
   const std::string_view sql = shortened_sql_of(command);
-  if (texts_.size() == kConflictTextsMax && !texts_.contains(sql))
+  if (texts_.size() == kConflictTextsMax() && !texts_.contains(sql))
     texts_.erase(
         std::ranges::min_element(texts_, {}, [](auto& each) { return each.second.heat.last; }));
   Text& text = texts_[std::string(sql)];
@@ -40,7 +41,7 @@ void ConflictLog::raise(Heat& heat, unsigned conflicts_to_heat, TimePoint now) {
   heat.score += kScoreOfConflict;
   if (heat.score < conflicts_to_heat * kScoreOfConflict) return;
   heat.score = 0;
-  hot_until_ = heat.hot_until = now + kHotTime;
+  hot_until_ = heat.hot_until = now + kHotTime();
 }
 
 void ConflictLog::count(const Blob& command, TimePoint now) {
@@ -51,18 +52,18 @@ void ConflictLog::blame(const Blob& command, std::optional<sql::RowId> row, Time
   Text& text = counted(command, now);
   const std::uint64_t id = row ? *row : wire::digest_of(command.view());
   if (!subjects_.contains(id)) {
-    if (subjects_.size() == kConflictSubjectsMax)
+    if (subjects_.size() == kConflictSubjectsMax())
       subjects_.erase(
           std::ranges::min_element(subjects_, {}, [](auto& each) { return each.second.last; }));
-    raise(text.heat, kSubjectsOfHotText, now);
+    raise(text.heat, kSubjectsOfHotText(), now);
   }
   Heat& subject = subjects_[id];
-  raise(subject, kConflictsOfHotSubject, now);
+  raise(subject, kConflictsOfHotSubject(), now);
   text.subject_hot_until = std::max(text.subject_hot_until, subject.hot_until);
 }
 
 void ConflictLog::blame_insert(const Blob& command, TimePoint now) {
-  raise(counted(command, now).heat, kSubjectsOfHotText, now);
+  raise(counted(command, now).heat, kSubjectsOfHotText(), now);
 }
 
 void ConflictLog::committed(std::span<const sql::RecordedStatement> statements,

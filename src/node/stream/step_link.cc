@@ -3,15 +3,16 @@
 #include <optional>
 #include <utility>
 
+#include "base/instruments.h"
 #include "node/stream/step_codec.h"
 #include "sql/long_result.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kLongStepBytes = std::size_t{128} << 10U;
+constexpr Tunable<std::size_t> kLongStepBytes{"step_offload_bytes", std::size_t{128} << 10U};
 // The leader reports every second that it is still serving a step.
-constexpr Duration kStepSilenceMax = seconds(30);
+constexpr Tunable<Duration> kStepSilenceMax{"step_timeout", seconds(30)};
 constexpr unsigned kStepServed = 200;
 
 std::size_t bytes_of(const Step& step) {
@@ -45,7 +46,7 @@ void StepLink::send(Step step, Terms terms, StepFn done) {
     return server_.serve(std::move(step),
                          {.may_write = terms.may_write, .demand = std::move(terms.demand)},
                          std::move(done));
-  const bool is_long = bytes_of(step) >= kLongStepBytes;
+  const bool is_long = bytes_of(step) >= kLongStepBytes();
   convert(
       is_long, [step = std::move(step)] { return encode_step(step); },
       [this, terms = std::move(terms), done = std::move(done)](std::string body) mutable {
@@ -54,7 +55,7 @@ void StepLink::send(Step step, Terms terms, StepFn done) {
         request.headers = std::move(terms.credentials);
         request.body = std::move(body);
         forwarder_.attempt(std::move(request),
-                           {.timeout = kStepSilenceMax,
+                           {.timeout = kStepSilenceMax(),
                             .may_commit = terms.may_commit,
                             .demand = std::move(terms.demand)},
                            life_.guard([this, may_commit = terms.may_commit,
@@ -82,7 +83,7 @@ void StepLink::on_outcome(AttemptOutcome outcome, bool may_commit, StepFn done) 
   } else {
     return done(without_outcome(undecided, "the leader's response with a large result was lost"));
   }
-  const bool is_long = bytes.size() >= kLongStepBytes;
+  const bool is_long = bytes.size() >= kLongStepBytes();
   convert(
       is_long, [bytes = std::move(bytes)] { return decode_step_reply(bytes); },
       [then = std::move(done)](Result<StepReply> reply) mutable {
@@ -106,7 +107,7 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
   };
   StepServer::Terms terms{
       .may_write = may_write, .demand = std::move(demand), .attempt = request.attempt()};
-  const bool is_long = request.body.size() >= kLongStepBytes;
+  const bool is_long = request.body.size() >= kLongStepBytes();
   convert(
       is_long, [body = std::move(request.body)] { return decode_step(body); },
       [this, terms = std::move(terms), respond = std::move(respond)](Result<Step> step) mutable {

@@ -7,6 +7,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/stream/step_server_guest.h"
 #include "sql/stream/transaction_control.h"
 #include "wire/page_entry.h"
@@ -18,7 +19,7 @@ constexpr Duration kGuestSweepInterval = milliseconds(25);
 constexpr std::uint64_t kStepAgeMsMax = UINT32_MAX;
 constexpr int kSqliteAuth = 23;
 // An owner sends a refused commit again several times in this time.
-constexpr Duration kRefusedCommitWait = milliseconds(250);
+constexpr Tunable<Duration> kRefusedCommitWait{"refused_commit_wait", milliseconds(250)};
 
 sql::CommandResult as_stored(std::string response) {
   sql::Rows rows{.columns = {{.name = "response"}}};
@@ -131,7 +132,10 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
 
 // Returns the reply if the step cannot run. Otherwise the guest has the step's transaction.
 std::optional<StepReply> StepServer::admit(Guest& guest, Step& step, bool may_write) {
-  if (step.number <= guest.last_step) return step_to_retry("a later step has overtaken it");
+  if (step.number <= guest.last_step) {
+    LOCKSTEP_DEFENCE(overtaken_step_refused);
+    return step_to_retry("a later step has overtaken it");
+  }
   guest.last_step = step.number;
   if (guest.running) {
     // The owner has given up waiting for that step.
@@ -223,7 +227,10 @@ void StepServer::on_granted(Guest& guest) {
   const bool has_unchecked_reads = step.continues == 0 && !step.is_recorded &&
                                    step.seen != LogIndex{} &&
                                    step.seen != consensus_.core().last_index();
-  if (has_unchecked_reads) return abort(guest, first_write_conflict(false));
+  if (has_unchecked_reads) {
+    LOCKSTEP_DEFENCE(unchecked_reads_conflict);
+    return abort(guest, first_write_conflict(false));
+  }
   // It would be told the rowids of the refused commit, and fail once the next leader has redone
   // that.
   if (step.continues == 0 && guest.transaction->is_locking && !guest.has_connection &&
@@ -355,7 +362,7 @@ void StepServer::on_hold_lost(Guest& guest, const Error& error, bool was_granted
   if (was_granted) guest.transaction->cause = Cause::fault;
   if (was_granted && error.code == Errc::refused && guest.recorded_step != 0 &&
       guest.transaction->is_locking)
-    awaits_commit_until_ = env_.clock.now() + kRefusedCommitWait;
+    awaits_commit_until_ = env_.clock.now() + kRefusedCommitWait();
 }
 
 // Sends the step's prepared reply. A constraint error waits for an empty entry, which confirms both
@@ -368,7 +375,10 @@ void StepServer::finish(Guest& guest) {
   running.is_confirming = true;
   proposer_.append_empty(life_.guard([this, &guest](const Result<Answer>& answer) {
     env_.turns.post(life_.guard([this, &guest, answer] {
-      if (!answer) return reply(guest, step_to_retry(answer.error().text));
+      if (!answer) {
+        LOCKSTEP_DEFENCE(constraint_error_withheld);
+        return reply(guest, step_to_retry(answer.error().text));
+      }
       if (guest.hold) guest.hold->is_confirmed = true;
       finish(guest);
     }));

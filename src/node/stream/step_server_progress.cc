@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "base/utf8.h"
 #include "node/stream/step_codec.h"
 #include "node/stream/step_server_guest.h"
@@ -62,7 +63,7 @@ wire::Receipt receipt_for(const wire::AttemptId& attempt, const StepReply& reply
   wire::Receipt receipt{.sender = attempt.sender, .request = attempt.request};
   if (sql::is_long(reply.results)) return receipt;
   std::string result = encode_step_reply(reply);
-  if (result.size() <= wire::kReceiptResultBytesMax) receipt.result = std::move(result);
+  if (result.size() <= kReceiptResultMax()) receipt.result = std::move(result);
   return receipt;
 }
 
@@ -83,6 +84,8 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   if (progress.locked_row) return begin_row_wait(guest, *progress.locked_row);
   std::ranges::move(progress.observed, std::back_inserter(hold.observed));
   if (progress.known || progress.is_fenced) {
+    if (progress.is_fenced) LOCKSTEP_DEFENCE(late_commit_fenced);
+    if (progress.known && !running.step.is_lookup()) LOCKSTEP_DEFENCE(stream_key_repeated);
     hold.observed.clear();
     running.reply =
         progress.known
@@ -91,6 +94,8 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
     return drop_transaction(guest);
   }
   if (progress.conflict) {
+    if (guest.transaction->cause == Cause::fault) LOCKSTEP_DEFENCE(repeat_after_fault_conflicts);
+    if (progress.is_overtaken) LOCKSTEP_DEFENCE(overtaken_scan_conflicts);
     log_conflict(*guest.transaction, progress);
     running.reply = conflict_reply(guest.transaction->cause, progress.is_overtaken);
     const auto& recorded = guest.transaction->record.statements;

@@ -5,14 +5,15 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/stream/step_server_guest.h"
 
 namespace lockstep::node {
 namespace {
 
 // A step waits for a transaction only until that has been idle for this long.
-constexpr Duration kRowHolderIdleMax = milliseconds(250);
-constexpr Duration kRowWaitMax = seconds(1);
+constexpr Tunable<Duration> kRowHolderIdleMax{"row_lock_idle_timeout", milliseconds(250)};
+constexpr Tunable<Duration> kRowWaitMax{"row_lock_wait_timeout", seconds(1)};
 
 }  // namespace
 
@@ -33,7 +34,7 @@ StepServer::RowLocks StepServer::row_locks() const {
   RowLocks locks;
   for (const auto& [id, guest] : guests_) {
     if (!guest->may_be_repeated()) continue;
-    if (guest->running || now - guest->idle_since < kRowHolderIdleMax)
+    if (guest->running || now - guest->idle_since < kRowHolderIdleMax())
       for (const sql::ChangedRow& changed : guest->transaction->rows)
         locks.emplace_back(changed.row, id);
     if (guest->running && guest->running->wait && guest->hold &&
@@ -97,7 +98,7 @@ void StepServer::wake_row_waiters() {
     Guest::RowWait& wait = *guest.running->wait;
     if (holder_of(locks, wait.row)) {
       wait.is_given_up =
-          env_.clock.now() - wait.since >= kRowWaitMax || is_deadlocked(guest, locks);
+          env_.clock.now() - wait.since >= kRowWaitMax() || is_deadlocked(guest, locks);
       if (!wait.is_given_up) {
         row_waiters_.push_back(id);
         continue;

@@ -7,6 +7,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "node/stream/step_server_guest.h"
 #include "sql/stream/transaction_control.h"
 
@@ -15,12 +16,12 @@ namespace {
 
 // Repeating at every step takes quadratic time, so in concurrent mode a transaction that costs more
 // keeps the writer. The unit is a step of SQLite's virtual machine.
-constexpr std::uint64_t kConcurrentCostMax = 50'000;
+constexpr Tunable<std::uint64_t> kConcurrentCostMax{"concurrent_cost_max", 50'000};
 // An owner reports several times in this time (streams.h).
-constexpr Duration kOwnerSilenceMax = milliseconds(750);
+constexpr Tunable<Duration> kOwnerSilenceMax{"stream_owner_silence_max", milliseconds(750)};
 // The idle limit of a transaction that waited for the writer while another one stalled.
-constexpr Duration kProbationIdleMax = milliseconds(750);
-constexpr Duration kOwnerForgottenAfter = seconds(60);
+constexpr Tunable<Duration> kProbationIdleMax{"probation_idle_timeout", milliseconds(750)};
+constexpr Tunable<Duration> kOwnerForgottenAfter{"stream_owner_expiry", seconds(60)};
 
 sql::Suspension any_suspension() {
   return {.cost_max = std::numeric_limits<std::uint64_t>::max(),
@@ -77,7 +78,7 @@ std::uint64_t StepServer::concurrent_cost_left(const Transaction& transaction) c
   if (transaction.is_locking || !is_concurrent() ||
       transaction.repeatable != sql::Repeatable::freely)
     return 0;
-  return kConcurrentCostMax - std::min(transaction.cost, kConcurrentCostMax);
+  return kConcurrentCostMax() - std::min(transaction.cost, kConcurrentCostMax());
 }
 
 // What the guest's step, if it has one, may still do without the transaction keeping the writer.
@@ -196,7 +197,7 @@ void StepServer::sweep() {
 
 void StepServer::check_limits(Guest& guest, TimePoint now) {
   const Duration silence = guest.owner == self_ ? Duration::zero() : now - heard_.at(guest.owner);
-  if (silence >= kOwnerForgottenAfter && !guest.running) return forget(guest);
+  if (silence >= kOwnerForgottenAfter() && !guest.running) return forget(guest);
   if (!guest.transaction) return;
   const Transaction& transaction = *guest.transaction;
   if (guest.running && guest.running->terms.demand && guest.running->terms.demand->has_ended())
@@ -209,32 +210,32 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
                  time_out_error(guest.holds_writer() ? "blocked other writes for" : "was open for",
                                 options_.total_timeout, "-transaction-timeout"));
   if (!guest.holds_writer()) return;
-  if (silence >= kOwnerSilenceMax && proposer_.has_waiting() &&
+  if (silence >= kOwnerSilenceMax() && proposer_.has_waiting() &&
       !LOCKSTEP_BUG(dead_owner_keeps_writer)) {
-    log_stall(guest, "its node has been silent for " + to_string(kOwnerSilenceMax) +
+    log_stall(guest, "its node has been silent for " + to_string(kOwnerSilenceMax()) +
                          " and other writes wait. Check the members with GET /nodes");
     if (transaction.can_repeat()) return suspend(guest, Cause::fault);
     return abort(guest, {StreamError::Kind::aborted,
                          "the transaction was rolled back because its node was out of contact "
                          "with the leader for " +
-                             to_string(kOwnerSilenceMax) + " while other writes waited"});
+                             to_string(kOwnerSilenceMax()) + " while other writes waited"});
   }
   if (!guest.running && has_reached(guest.idle_since, options_.idle_timeout, now) &&
       !LOCKSTEP_BUG(idle_transaction_kept))
     return on_idle_holder(guest);
   // The node that relayed its beginning was lagging or stopping, and sends no reports for the
   // stream. Its death looks like an idle client.
-  if (guest.is_relayed && !guest.running && now - guest.idle_since >= kOwnerSilenceMax &&
+  if (guest.is_relayed && !guest.running && now - guest.idle_since >= kOwnerSilenceMax() &&
       transaction.can_repeat() && proposer_.has_waiting()) {
     // The waiting transactions may have come the same way, and must not each add this delay.
     for (const auto& [id, other] : guests_)
       if (other->running && other->is_relayed) other->distrust(Cause::fault);
     return suspend(guest, Cause::fault);
   }
-  if (guest.is_on_probation && !guest.running && now - guest.idle_since >= kProbationIdleMax &&
+  if (guest.is_on_probation && !guest.running && now - guest.idle_since >= kProbationIdleMax() &&
       transaction.can_repeat() && proposer_.has_waiting()) {
     log_stall(guest,
-              "its client sent nothing for " + to_string(kProbationIdleMax) +
+              "its client sent nothing for " + to_string(kProbationIdleMax()) +
                   " after another transaction had stalled. Do slow work before the first write");
     for (const auto& [id, other] : guests_)
       if (other->running && other->is_on_probation) other->distrust(Cause::other_idle);

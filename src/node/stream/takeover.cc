@@ -2,11 +2,13 @@
 
 #include <algorithm>
 
+#include "base/instruments.h"
+
 namespace lockstep::node {
 namespace {
 
 // A member that has responded to none of this many heartbeats is not waited for.
-constexpr int kHeartbeatsForContact = 3;
+constexpr Tunable<int> kHeartbeatsForContact{"takeover_heartbeats", 3};
 
 }  // namespace
 
@@ -28,7 +30,7 @@ bool Takeover::is_complete(const raft::Core& core, TimePoint now,
                            const std::function<bool(std::uint64_t)>& has_arrived) const {
   const TimePoint began = began_.value();
   if (now - began >= election_timeout_) return true;
-  const bool awaits_contact = now - began < kHeartbeatsForContact * heartbeat_interval_;
+  const bool awaits_contact = now - began < kHeartbeatsForContact() * heartbeat_interval_;
   const bool has_leader_failed = began - last_leader_heard_ >= election_timeout_;
   return std::ranges::all_of(core.membership().members, [&](const raft::Member& member) {
     const auto list = lists_.find(member.id);

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
+#include "base/instruments.h"
 #include "env/slices.h"
 #include "wire/page_entry.h"
 
@@ -12,11 +13,11 @@ namespace lockstep::node {
 namespace {
 
 constexpr Duration kSweepInterval = milliseconds(50);
-constexpr Duration kFullDiskPause = milliseconds(100);
+constexpr Tunable<Duration> kFullDiskPause{"apply_full_disk_pause", milliseconds(100)};
 // More entries are a job that is worth its while.
-constexpr std::uint64_t kGatheredMax = 16;
+constexpr Tunable<std::uint64_t> kGatheredMax{"apply_gather_entries", 16};
 // After a read, more are expected for so long.
-constexpr Duration kReadersStay = seconds(10);
+constexpr Tunable<Duration> kReadersStay{"apply_expects_readers", seconds(10)};
 
 // A failure after the first entry comes again with the next job.
 Result<std::size_t> apply_all(sql::Database& database, std::span<const raft::Entry> entries) {
@@ -65,7 +66,7 @@ void Applier::poke() {
 bool Applier::gathers(LogIndex committed) {
   const TimePoint now = env_.clock.now();
   const bool is_wanted = consensus_.core().role() == raft::Role::leader || !waiters_.empty() ||
-                         now < read_until_ || committed >= applied_ + kGatheredMax;
+                         now < read_until_ || committed >= applied_ + kGatheredMax();
   if (is_wanted || now >= gather_until_) return false;
   if (std::exchange(will_look_, true)) return true;
   env_.turns.at(gather_until_, life_.guard([this] {
@@ -77,7 +78,7 @@ bool Applier::gathers(LogIndex committed) {
 
 void Applier::expect_readers() {
   const TimePoint now = env_.clock.now();
-  if (std::exchange(read_until_, now + kReadersStay) <= now) poke();
+  if (std::exchange(read_until_, now + kReadersStay()) <= now) poke();
 }
 
 LogIndex Applier::next_mark() const {
@@ -142,7 +143,7 @@ void Applier::finish(Outcome outcome, const std::vector<Term>& terms) {
 void Applier::wait_for_space() {
   busy_ = true;
   if (!std::exchange(disk_full_, true)) listener_.space(false);
-  env_.turns.at(env_.clock.now() + kFullDiskPause, life_.guard([this] {
+  env_.turns.at(env_.clock.now() + kFullDiskPause(), life_.guard([this] {
     busy_ = false;
     poke();
     if (halted_ && on_halted_) std::exchange(on_halted_, nullptr)();

@@ -7,6 +7,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "sql/answer_codec.h"
 #include "sql/long_result.h"
 #include "wire/page_entry.h"
@@ -17,14 +18,15 @@ namespace {
 constexpr Duration kWatchInterval = milliseconds(5);
 // The results of a batch wait for its last write. So no further write starts after kBatchTime, and
 // one that is not the first and runs for kSlowWriteTime is restarted in a batch of its own.
-constexpr Duration kBatchTime = milliseconds(20);
-constexpr Duration kSlowWriteTime = milliseconds(100);
+constexpr Tunable<Duration> kBatchTime{"batch_time_max", milliseconds(20)};
+constexpr Tunable<Duration> kSlowWriteTime{"slow_write_time", milliseconds(100)};
 // Nothing more is executed or sealed while this much is proposed and not applied. The bytes are
 // those of the entries, of their pages in the overlay, and of their results.
-constexpr std::uint64_t kUnappliedBytesMax = std::uint64_t{16} << 20U;
-constexpr std::size_t kUnappliedEntriesMax = 32;
-// Of the results in the receipts of one entry.
-constexpr std::size_t kReceiptBytesMax = 4 * wire::kReceiptResultBytesMax;
+constexpr Tunable<std::uint64_t> kUnappliedBytesMax{"unapplied_bytes_max",
+                                                    std::uint64_t{16} << 20U};
+constexpr Tunable<std::size_t> kUnappliedEntriesMax{"unapplied_entries_max", 32};
+// The results in the receipts of one entry take at most this many times kReceiptResultMax.
+constexpr std::size_t kLargestReceiptsPerEntry = 4;
 
 }  // namespace
 
@@ -52,9 +54,9 @@ Execution::Execution(env::Env env, Duration time_limit, Consensus& consensus,
       database_(database),
       listener_(std::move(listener)),
       watcher_(env, kWatchInterval, [this] { watch(); }),
-      upload_ager_(env, sql::Executor::kUploadAgeInterval, [this] {
+      upload_ager_(env, sql::Executor::kUploadAgeInterval(), [this] {
         // An upload that waits behind other writes is not abandoned, however many they are.
-        owes_aging_ = !listener_.upload_waits(sql::Executor::kUploadAgeInterval);
+        owes_aging_ = !listener_.upload_waits(sql::Executor::kUploadAgeInterval());
         poke();
       }) {}
 
@@ -69,7 +71,7 @@ void Execution::become(State next) {
 }
 
 bool Execution::has_room() const {
-  return unapplied_bytes_ < kUnappliedBytesMax && unapplied_.size() < kUnappliedEntriesMax;
+  return unapplied_bytes_ < kUnappliedBytesMax() && unapplied_.size() < kUnappliedEntriesMax();
 }
 
 bool Execution::is_ready() const {
@@ -238,10 +240,10 @@ void Execution::add_receipts(std::string& entry) const {
     // Such a write has changed nothing, and gets the same result when it is sent again.
     if (result.key_taken || result.first_done != LogIndex{}) continue;
     wire::Receipt& receipt = receipts.emplace_back(write.attempt->sender, write.attempt->request);
-    if (bytes >= kReceiptBytesMax || sql::is_long(result)) continue;
+    if (bytes >= kLargestReceiptsPerEntry * kReceiptResultMax() || sql::is_long(result)) continue;
     std::string encoded = sql::encode_answer(result);
     bytes += encoded.size();
-    if (encoded.size() <= wire::kReceiptResultBytesMax) receipt.result = std::move(encoded);
+    if (encoded.size() <= kReceiptResultMax()) receipt.result = std::move(encoded);
   }
   if (!receipts.empty()) wire::add_receipts(entry, wire::encode_receipts(receipts));
 }
@@ -327,8 +329,8 @@ void Execution::watch() {
     executor_->tell_time(now);
     const std::size_t position = executor_->position();
     if (std::exchange(batch.position, position) != position) batch.position_since = now;
-    if (now - batch.started >= kBatchTime) executor_->end_batch();
-    if (position > 0 && now - batch.position_since >= kSlowWriteTime) executor_->postpone();
+    if (now - batch.started >= kBatchTime()) executor_->end_batch();
+    if (position > 0 && now - batch.position_since >= kSlowWriteTime()) executor_->postpone();
   }
   for (std::size_t i = 0; i < batch.writes.size(); ++i)
     if (batch.writes[i].is_abandoned(now)) stop(i, client_disconnected());

@@ -12,14 +12,20 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "env/env.h"
 #include "node/common/lifeline.h"
 #include "node/common/ticker.h"
 #include "node/consensus/consensus.h"
 #include "node/write/write.h"
 #include "sql/database.h"
+#include "wire/attempt.h"
 
 namespace lockstep::node {
+
+// A longer result is left out of its receipt. This must not exceed the limit of the format.
+inline constexpr Tunable<std::size_t> kReceiptResultMax{"receipt_result_bytes_max",
+                                                        wire::kReceiptResultBytesMax};
 
 class Execution {
  public:

@@ -4,6 +4,7 @@
 
 #include "base/bugs.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/common/fail_all.h"
 
 namespace lockstep::node {
@@ -11,12 +12,12 @@ namespace {
 
 // So much later than here the leader hears that a client has gone.
 constexpr Duration kForwardSweepInterval = milliseconds(25);
-constexpr Duration kReportInterval = seconds(1);
+constexpr Tunable<Duration> kReportInterval{"forward_report_interval", seconds(1)};
 // A request is cancelled if the node that forwarded it has not answered the leader for this long.
-constexpr Duration kSenderGoneAfter = seconds(5);
-constexpr std::size_t kPendingMax = 65'536;
+constexpr Tunable<Duration> kSenderGoneAfter{"forward_sender_timeout", seconds(5)};
+constexpr Tunable<std::size_t> kPendingMax{"forwarded_requests_max", 65'536};
 // An attempt without a reply for this long may have been lost.
-constexpr Duration kAttemptPatience = milliseconds(250);
+constexpr Tunable<Duration> kAttemptPatience{"attempt_settle_delay", milliseconds(250)};
 
 AttemptFn expecting_reply(ForwardFn done) {
   return [done = std::move(done)](AttemptOutcome outcome) mutable {
@@ -37,7 +38,7 @@ Forwarder::Forwarder(env::Env env, NodeId self, std::uint32_t run, Term started_
       last_id_(std::uint64_t{run} << 32),
       last_long_id_(std::uint64_t{~run} << 32),
       sweeper_(env, kForwardSweepInterval, [this] { sweep(); }),
-      reporter_(env, kReportInterval, [this] { report_served(); }) {}
+      reporter_(env, kReportInterval(), [this] { report_served(); }) {}
 
 void Forwarder::forward(wire::Forward request, Duration timeout, ForwardLimit limit,
                         std::shared_ptr<sql::Demand> demand, ForwardFn done) {
@@ -72,7 +73,8 @@ void Forwarder::send_to_leader(wire::Forward request, AttemptTerms terms, Attemp
 }
 
 void Forwarder::send(const NodeId& to, wire::Forward request, AttemptTerms terms, AttemptFn done) {
-  if (pending_.size() >= kPendingMax) return done(fail(Errc::busy, "too many forwarded requests"));
+  if (pending_.size() >= kPendingMax())
+    return done(fail(Errc::busy, "too many forwarded requests"));
   const bool is_long = consensus_.freight().takes(to, wire::Track::requests, request.body.size());
   request.id = ++(is_long ? last_long_id_ : last_id_);
   request.term = consensus_.core().term();
@@ -87,7 +89,7 @@ void Forwarder::send(const NodeId& to, wire::Forward request, AttemptTerms terms
       .done = std::move(done)};
   if (request.attempt())
     pending.settlement =
-        Settlement{.may_commit = terms.may_commit, .ask_at = now + kAttemptPatience};
+        Settlement{.may_commit = terms.may_commit, .ask_at = now + kAttemptPatience()};
   pending_.emplace(request.id, std::move(pending));
   consensus_.post(to, std::move(request));
   sweeper_.start();
@@ -126,8 +128,15 @@ void Forwarder::on_request(const NodeId& from, wire::Forward request, const Serv
   const bool again = !seen_.first_time(from, id) && !LOCKSTEP_BUG(doubled_forward_served);
   // A copy from a term that this run did not witness whole may have been executed before a restart.
   // A stream does not outlive a restart, so that cannot harm a request for its owner.
-  if (again || (request.term <= started_in_ && request.kind != wire::ForwardKind::to_owner)) return;
+  if (again) {
+    if (leads_in(request.term) && request.kind != wire::ForwardKind::to_owner)
+      LOCKSTEP_DEFENCE(duplicate_forward_dropped);
+    return;
+  }
+  if (request.term <= started_in_ && request.kind != wire::ForwardKind::to_owner) return;
   if (request.attempt() && !leads_in(request.term) && !LOCKSTEP_BUG(attempt_term_ignored)) {
+    if (consensus_.core().role() == raft::Role::leader)
+      LOCKSTEP_DEFENCE(attempt_of_old_term_refused);
     wire::ForwardReply refusal;
     refusal.id = id;
     refusal.not_leader = true;
@@ -154,7 +163,7 @@ void Forwarder::report_served() {
   for (auto& [key, served] : served_) {
     if (!std::exchange(served.is_slow, true)) continue;
     const auto contact = consensus_.core().last_contact(key.first);
-    if (contact && env_.clock.now() - *contact >= kSenderGoneAfter) served.demand->end();
+    if (contact && env_.clock.now() - *contact >= kSenderGoneAfter()) served.demand->end();
     report_running(key.first, key.second);
   }
 }

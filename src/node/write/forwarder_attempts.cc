@@ -5,6 +5,7 @@
 #include "base/bugs.h"
 #include "base/duration.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "env/slices.h"
 #include "node/write/forwarder.h"
 #include "wire/page_entry.h"
@@ -12,10 +13,10 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kSettleInterval = milliseconds(250);
+constexpr Tunable<Duration> kSettleInterval{"attempt_settle_interval", milliseconds(250)};
 // How long after its receipt a reply is still expected, if the receipt has the result and if not.
-constexpr Duration kReplyGrace = milliseconds(250);
-constexpr Duration kLongReplyGrace = seconds(1);
+constexpr Tunable<Duration> kReplyGrace{"receipt_reply_wait", milliseconds(250)};
+constexpr Tunable<Duration> kLongReplyGrace{"empty_receipt_reply_wait", seconds(1)};
 
 }  // namespace
 
@@ -68,7 +69,7 @@ void Forwarder::ask_to_settle(std::uint64_t id, Pending& pending) {
   const TimePoint now = env_.clock.now();
   if (settlement.last || now < settlement.ask_at || pending.term != consensus_.core().term())
     return;
-  settlement.ask_at = now + kSettleInterval;
+  settlement.ask_at = now + kSettleInterval();
   // The question would overtake a long request, which then could never arrive.
   if (consensus_.freight().carries(pending.to, wire::Track::requests, id)) return;
   consensus_.post(pending.to, wire::SettleRequest{.id = id, .term = pending.term});
@@ -82,9 +83,11 @@ std::optional<AttemptOutcome> Forwarder::outcome_of(const Pending& pending) cons
   if (settlement.committed) {
     const Duration waited = env_.clock.now() - settlement.committed_at;
     const bool is_due = settlement.committed->result
-                            ? is_cut_off || waited >= kReplyGrace
-                            : is_leaderless || (is_cut_off && waited >= kLongReplyGrace);
-    return is_due ? std::optional<AttemptOutcome>(*settlement.committed) : std::nullopt;
+                            ? is_cut_off || waited >= kReplyGrace()
+                            : is_leaderless || (is_cut_off && waited >= kLongReplyGrace());
+    if (!is_due) return std::nullopt;
+    if (is_cut_off) LOCKSTEP_DEFENCE(commit_known_by_receipt);
+    return *settlement.committed;
   }
   const bool is_past =
       committed_.term > pending.term || (settlement.last && committed_.index >= *settlement.last);

@@ -7,6 +7,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "env/slices.h"
 #include "node/common/fail_all.h"
 #include "sql/long_result.h"
@@ -17,10 +18,10 @@ namespace {
 
 constexpr Duration kProposalSweepInterval = milliseconds(50);
 // A batch waits for more at most this many turns.
-constexpr unsigned kGatherTurnsMax = 16;
+constexpr Tunable<unsigned> kGatherTurnsMax{"batch_gather_tasks", 16};
 // This many writes are executed while the log is still syncing the previous batch.
-constexpr std::size_t kWritesWorthABatch = 16;
-constexpr std::size_t kListedWritesMax = 1000;
+constexpr Tunable<std::size_t> kWritesWorthABatch{"batch_writes_min", 16};
+constexpr Tunable<std::size_t> kListedWritesMax{"listed_writes_max", 1000};
 
 bool is_hold(const Write& write) {
   return write.hold != nullptr;
@@ -172,7 +173,7 @@ void Proposer::add(Pending pending) {
 void Proposer::schedule_flush() {
   if (flush_scheduled_) return;
   flush_scheduled_ = true;
-  gather(kGatherTurnsMax);
+  gather(kGatherTurnsMax());
 }
 
 void Proposer::gather(unsigned turns_left) {
@@ -185,7 +186,7 @@ void Proposer::gather(unsigned turns_left) {
 
 bool Proposer::can_start() const {
   return !is_paused_ && !awaits_takeover_ && execution_.is_ready() &&
-         (consensus_.disk_idle() || queue_.size() >= kWritesWorthABatch ||
+         (consensus_.disk_idle() || queue_.size() >= kWritesWorthABatch() ||
           std::ranges::any_of(queue_, is_hold));
 }
 
@@ -332,6 +333,7 @@ void Proposer::settle(Pending pending, raft::Position applied) {
     const LogIndex index = is_known ? pending.result.first_done : applied.index;
     return pending.done(Answer{std::move(pending.result), index});
   }
+  LOCKSTEP_DEFENCE(replaced_write_refused);
   if (sql::is_long(pending.result)) discard(std::move(pending.result));
   pending.done(
       fail(Errc::refused, "leadership lost before the write was committed; it was not applied"));
@@ -340,7 +342,7 @@ void Proposer::settle(Pending pending, raft::Position applied) {
 std::vector<RequestStatus> Proposer::writes() const {
   std::vector<RequestStatus> all;
   execution_.list(all);
-  for (std::size_t i = 0; i < queue_.size() && all.size() < kListedWritesMax; ++i)
+  for (std::size_t i = 0; i < queue_.size() && all.size() < kListedWritesMax(); ++i)
     all.push_back(status_of(queue_[i], env_.clock.now(), false));
   return all;
 }

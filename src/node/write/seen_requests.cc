@@ -3,12 +3,14 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::uint64_t kIdsKept = 4096;  // remembered ids per run
-constexpr std::size_t kRunsMax = 64;
+// Remembered ids per run.
+constexpr Tunable<std::uint64_t> kIdsKept{"seen_request_ids", 4096};
+constexpr Tunable<std::size_t> kRunsMax{"seen_incarnations_max", 64};
 constexpr std::size_t kRetiredRunsMax = 65'536;
 
 std::uint64_t name_of_run(const NodeId& sender, std::uint32_t run) {
@@ -25,15 +27,15 @@ bool SeenRequests::first_time(const NodeId& from, std::uint64_t id) {
   run.used = ++uses_;
   if (count < run.floor) return false;
   auto& counts = run.counts;
-  if (!counts.empty() && count + kIdsKept <= *counts.rbegin()) return false;
+  if (!counts.empty() && count + kIdsKept() <= *counts.rbegin()) return false;
   if (!counts.insert(count).second) return false;
-  while (*counts.begin() + kIdsKept <= *counts.rbegin()) counts.erase(counts.begin());
+  while (*counts.begin() + kIdsKept() <= *counts.rbegin()) counts.erase(counts.begin());
   return true;
 }
 
 SeenRequests::Run& SeenRequests::run_of(const Key& key) {
   if (const auto found = runs_.find(key); found != runs_.end()) return found->second;
-  if (runs_.size() >= kRunsMax) retire_oldest_run();
+  if (runs_.size() >= kRunsMax()) retire_oldest_run();
   Run& run = runs_[key];
   const auto before = floors_.find(name_of_run(key.first, key.second));
   if (before != floors_.end()) run.floor = before->second;

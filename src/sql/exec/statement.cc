@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/limits/running_sql.h"
 #include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
@@ -13,10 +14,10 @@
 namespace lockstep::sql {
 namespace {
 
-constexpr std::size_t kCachedStatementsMax = 256;
-constexpr std::size_t kCachedTextMax = 4096;
+constexpr Tunable<std::size_t> kCachedStatementsMax{"cached_statements_max", 256};
+constexpr Tunable<std::size_t> kCachedTextMax{"cached_statement_text_max", 4096};
 // A short text may stand for a long program: of views and triggers, or with long names.
-constexpr int kCachedBytesMax = 64 << 10;
+constexpr Tunable<int> kCachedBytesMax{"cached_statement_bytes_max", 64 << 10};
 
 Columns columns_of(sqlite3_stmt* statement) {
   const auto text = [](const char* value) { return std::string(value == nullptr ? "" : value); };
@@ -55,7 +56,7 @@ bool StatementCache::is_long(Prepared& prepared) {
   const int renewals =
       sqlite3_stmt_status(prepared.statement, SQLITE_STMTSTATUS_REPREPARE, /*reset*/ 0);
   if (renewals == std::exchange(prepared.measured_at, renewals)) return false;
-  return sqlite3_stmt_status(prepared.statement, SQLITE_STMTSTATUS_MEMUSED, 0) > kCachedBytesMax;
+  return sqlite3_stmt_status(prepared.statement, SQLITE_STMTSTATUS_MEMUSED, 0) > kCachedBytesMax();
 }
 
 void StatementCache::put(std::string_view sql, Prepared prepared) {
@@ -69,7 +70,7 @@ void StatementCache::put(std::string_view sql, Prepared prepared) {
     slots_.erase(found);
     return;
   }
-  if (order_.size() == kCachedStatementsMax) {
+  if (order_.size() == kCachedStatementsMax()) {
     const auto oldest = slots_.find(*order_.back());
     sqlite3_finalize(oldest->second.prepared.statement);
     slots_.erase(oldest);
@@ -206,7 +207,7 @@ int Preparer::next(Statement& out) {
   // A cached statement is not authorized again. PRAGMAs act when they are prepared, and whether
   // COMMIT is allowed depends on the request. SQLite does not prepare an EXPLAIN again after
   // another connection has changed the schema. A text of several statements is rare enough.
-  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax && is_row_word(out.word_);
+  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax() && is_row_word(out.word_);
   if (worth_keeping) out.cached_as_ = whole;
   return SQLITE_OK;
 }

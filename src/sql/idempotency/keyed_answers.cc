@@ -9,6 +9,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "sql/answer_codec.h"
 #include "sql/exec/own_tables.h"
 #include "sql/util/row_values.h"
@@ -28,12 +29,20 @@ constexpr const char* kSql[] = {
 
 // What one answer may take, with the pages of both trees that may have to be split, and the table.
 constexpr std::uint32_t kPagesMax = KeyedAnswers::kAnswerBytesMax / 4096 + 64;
+// A longer response is not stored. KeyedAnswers::kAnswerBytesMax is its upper bound.
+constexpr Tunable<std::size_t> kStoredResponseMax{"stored_response_bytes_max",
+                                                  KeyedAnswers::kAnswerBytesMax};
 // What a key takes besides its answer, if every level of the table has to be split.
 constexpr std::uint64_t kSplitPages = 16;
 // More than one, so that they become fewer after many came at once.
-constexpr int kForgottenAtOnce = 3;
+constexpr Tunable<int> kForgottenAtOnce{"keys_expired_at_once", 3};
 
 constexpr char kKeyTaken[] = "the Idempotency-Key was already used for a different request";
+
+std::string stored_limit_text() {
+  const std::size_t bytes = kStoredResponseMax();
+  return bytes == std::size_t{1} << 20U ? "1 MiB" : std::to_string(bytes) + " bytes";
+}
 
 std::int64_t as_integer(std::uint64_t word) {
   return static_cast<std::int64_t>(word);
@@ -129,6 +138,7 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
     if (id != 0 && blob_at(row, 3) >= command.key) {
       const LogIndex entry{static_cast<std::uint64_t>(sqlite3_column_int64(row, 1))};
       if (blob_at(row, 3) > command.key) {
+        LOCKSTEP_DEFENCE(outdated_queue_batch_refused);
         found = whole_error(
             "this batch of queued writes is outdated: a later batch from the same node has been "
             "applied");
@@ -136,8 +146,9 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
         found = whole_error(kKeyTaken);
         found->key_taken = true;
       } else if (sqlite3_column_type(row, 2) == SQLITE_NULL) {
-        found = whole_error("this request was carried out before, by entry " + to_string(entry) +
-                            "; its response exceeded 1 MiB and was not stored");
+        found =
+            whole_error("this request was carried out before, by entry " + to_string(entry) +
+                        "; its response exceeded " + stored_limit_text() + " and was not stored");
         found->first_done = entry;
       } else {
         // Pages have sums: what cannot be read here has come with a file.
@@ -185,7 +196,7 @@ Result<std::optional<CommandResult>> KeyedAnswers::refusal_for_room(const wire::
     const std::uint64_t needed =
         answer == nullptr
             ? kPagesMax
-            : std::min(encode_answer(*answer).size(), kAnswerBytesMax) / 4000 + kSplitPages;
+            : std::min(encode_answer(*answer).size(), kStoredResponseMax()) / 4000 + kSplitPages;
     if (pages + needed <= std::max(pages, pages_max) + std::stoull(free_pages)) return std::nullopt;
   }
   return whole_error("database or disk is full: no room to remember the Idempotency-Key");
@@ -239,7 +250,7 @@ Result<std::int64_t> KeyedAnswers::remember(const wire::Command& command, std::u
   sqlite3_bind_int64(row, 3, as_integer(digest));
   sqlite3_bind_int64(row, 4, command.stamp.unix_ms);
   sqlite3_bind_int64(row, 5, as_integer(at.value));
-  if (bytes.size() <= kAnswerBytesMax)
+  if (bytes.size() <= kStoredResponseMax())
     bind_blob(row, 6, bytes);
   else
     sqlite3_bind_null(row, 6);
@@ -268,7 +279,7 @@ Status KeyedAnswers::move(std::int64_t row, LogIndex at) {
 }
 
 Status KeyedAnswers::forget_oldest(WallTime now) {
-  for (int i = 0; i < kForgottenAtOnce; ++i) {
+  for (int i = 0; i < kForgottenAtOnce(); ++i) {
     const auto first = index_->oldest();
     CHECK(first);
     const std::int64_t behind = index_->newest() - first->id;

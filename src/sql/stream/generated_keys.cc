@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "sql/stream/overtaken_tables.h"
 
 namespace lockstep::sql {
@@ -38,6 +39,7 @@ std::int64_t KeyChooser::choose(lockstep_sqlite3_new_rowid& request) {
     if (key.table == request.table && (LOCKSTEP_BUG(reserved_key_unchecked) ||
                                        lockstep_sqlite3_rowid_is_free(&request, key.rowid) != 0))
       return key.rowid;
+    if (key.table == request.table) LOCKSTEP_DEFENCE(reserved_rowid_taken);
   }
   const auto reserved =
       std::ranges::lower_bound(rules_.reserved, request.table, {}, &GeneratedKey::table);

@@ -52,7 +52,7 @@ void RowChanges::add(int op, std::string_view table, std::int64_t old_row_id,
   hash_.add(change.value());
   has_inserted_ = has_inserted_ || op == SQLITE_INSERT;
   if (op == SQLITE_INSERT) return;
-  if (rows_.size() < kChangedRowsMax) rows_.push_back({.row = row, .change = change.value()});
+  if (rows_.size() < kChangedRowsMax()) rows_.push_back({.row = row, .change = change.value()});
   if (!locked_row_ && std::ranges::binary_search(locked_, row)) locked_row_ = row;
 }
 

@@ -54,7 +54,7 @@ TEST(HranaLookAhead, a_stored_text_takes_the_place_of_its_id) {
 }
 
 TEST(HranaLookAhead, ends_before_a_statement_that_is_too_long) {
-  const std::string huge = "SELECT '" + std::string(kLookAheadBytesMax, ';') + "'";
+  const std::string huge = "SELECT '" + std::string(kLookAheadBytesMax(), ';') + "'";
   EXPECT_EQ(predicted(pipeline({execute("A"), execute("B"), execute(huge), execute("C")})), "B");
   EXPECT_EQ(predicted(pipeline({execute("A"), sequence("B;" + huge + ";"), execute("C")})), "B;");
 }

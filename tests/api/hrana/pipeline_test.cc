@@ -115,10 +115,10 @@ TEST(HranaPipeline, limits_admit_their_last_value) {
     while (--depth > 0) condition = R"({"type":"and","conds":[)" + condition + "]}";
     return body_of(batch_guarded_by(condition));
   };
-  EXPECT_EQ(complaint_about(nested(kConditionDepthMax)), "accepted");
-  EXPECT_TRUE(complaint_about(nested(kConditionDepthMax + 1)).ends_with("(REQUEST_TOO_LARGE)"));
+  EXPECT_EQ(complaint_about(nested(kConditionDepthMax())), "accepted");
+  EXPECT_TRUE(complaint_about(nested(kConditionDepthMax() + 1)).ends_with("(REQUEST_TOO_LARGE)"));
   std::string requests;
-  for (std::size_t i = 1; i < kStepsMax; ++i) requests += R"({"type":"get_autocommit"},)";
+  for (std::size_t i = 1; i < kStepsMax(); ++i) requests += R"({"type":"get_autocommit"},)";
   EXPECT_EQ(complaint_about(body_of(requests + execute("A"))), "accepted");
   EXPECT_TRUE(complaint_about(body_of(requests + batch_guarded_by("null")))
                   .ends_with("(REQUEST_TOO_LARGE)"));

@@ -71,7 +71,7 @@ TEST_F(HranaSessions, only_the_newest_spent_batons_are_kept_and_only_for_their_u
   EXPECT_FALSE(sessions_.stream_of(baton, "ann"));
   EXPECT_EQ(sessions_.find_spent(baton, "bob"), nullptr);
   sessions_.add(2, "ann");
-  for (std::size_t i = 1; i < kSpentBatonsMax; ++i)
+  for (std::size_t i = 1; i < kSpentBatonsMax(); ++i)
     sessions_.use_baton(2, {.nonce = sessions_.draw_nonce()}, false);
   ASSERT_NE(sessions_.find_spent(baton, "ann"), nullptr);
   EXPECT_EQ(sessions_.find_spent(baton, "ann")->reason, "idle");
@@ -97,15 +97,15 @@ TEST_F(HranaSessions, a_refused_pipeline_stores_and_frees_nothing) {
 
 TEST_F(HranaSessions, stored_sql_is_bounded_for_each_stream_and_for_all) {
   std::vector<Operation> many;
-  for (std::int32_t id = 0; std::cmp_less(id, kStoredTextsMax); ++id)
+  for (std::int32_t id = 0; std::cmp_less(id, kStoredTextsMax()); ++id)
     many.push_back(store(id, "A"));
   open(100);
   EXPECT_EQ(resolve(100, many), "");
   EXPECT_EQ(resolve(100, {store(-1, "A")}), "REQUEST_TOO_LARGE");
   sessions_.remove(100, "closed");
 
-  const Operation large = store(1, std::string(kStoredBytesMax - 1'000, ' '));
-  const node::StreamId fitting = kAllStoredBytesMax / kStoredBytesMax;
+  const Operation large = store(1, std::string(kStoredBytesMax() - 1'000, ' '));
+  const node::StreamId fitting = kAllStoredBytesMax() / kStoredBytesMax();
   for (node::StreamId stream = 0; stream <= fitting; ++stream) {
     open(stream);
     EXPECT_EQ(resolve(stream, {large}), stream < fitting ? "" : "UNAVAILABLE");

@@ -99,7 +99,7 @@ TEST_F(WriteQueueFailures, a_batch_that_never_ran_gets_a_new_key_however_long_it
 
 TEST_F(WriteQueueFailures, a_request_that_never_finds_disk_space_is_dropped) {
   send_batch({"big"});
-  for (unsigned i = 0; i < WriteQueue::kExecutionFailuresMax; ++i) {
+  for (unsigned i = 0; i < WriteQueue::kExecutionFailuresMax(); ++i) {
     EXPECT_EQ(texts().back(), "big");
     refuse(node::as_execution_failure({Errc::no_space, "no space"}));
   }
@@ -112,7 +112,7 @@ TEST_F(WriteQueueFailures, a_request_that_never_finds_disk_space_is_dropped) {
 
 TEST_F(WriteQueueFailures, a_request_waits_for_as_long_as_the_leader_takes_no_writes) {
   send_batch({"a"});
-  for (unsigned i = 0; i < 3 * WriteQueue::kExecutionFailuresMax; ++i)
+  for (unsigned i = 0; i < 3 * WriteQueue::kExecutionFailuresMax(); ++i)
     refuse({Errc::no_space, "disk is full"});
   EXPECT_EQ(texts().back(), "a");
   answer_ok(1, 5);

@@ -271,7 +271,7 @@ TEST_F(WriteQueueTest, it_remembers_the_newest_failures) {
   }
   EXPECT_EQ(queue_->failures().size(), WriteQueue::kFailuresMax);
   EXPECT_EQ(queue_->failures().back().sequence, last);
-  EXPECT_EQ(queue_->failures().back().first_error.size(), WriteQueue::kErrorBytesMax);
+  EXPECT_EQ(queue_->failures().back().first_error.size(), WriteQueue::kErrorBytesMax());
   EXPECT_EQ(queue_->status().failed, WriteQueue::kFailuresMax + 5);
 }
 

@@ -30,7 +30,7 @@ TEST(OwnerRecord, a_record_beyond_its_limit_frees_its_memory_and_stays_incomplet
 TEST(OwnerRecord, the_records_of_a_node_share_one_limit) {
   RecordMemory memory;
   std::optional<StreamRecord> large(std::in_place, memory, LogIndex{7});
-  large->add_read(read_of(RecordMemory::kBytesMax), SIZE_MAX);
+  large->add_read(read_of(RecordMemory::kBytesMax()), SIZE_MAX);
   EXPECT_FALSE(memory.has_room());
   StreamRecord small(memory, LogIndex{7});
   small.add_read(read_of(1), SIZE_MAX);

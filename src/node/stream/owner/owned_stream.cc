@@ -6,6 +6,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "node/stream/owner/statement_rules.h"
 #include "sql/util/sql_text.h"
 
@@ -16,8 +17,8 @@ using ErrorKind = StreamError::Kind;
 using Control = sql::TransactionControl;
 
 // A client that only closes its half of the connection still gets the result of a short statement.
-constexpr Duration kDisconnectGrace = milliseconds(100);
-constexpr std::size_t kAheadStatementsMax = 1024;
+constexpr Tunable<Duration> kDisconnectGrace{"stream_disconnect_grace", milliseconds(100)};
+constexpr Tunable<std::size_t> kAheadStatementsMax{"step_statements_max", 1024};
 
 }  // namespace
 
@@ -250,7 +251,7 @@ bool OwnedStream::check_limits() {
     return true;
   };
   if (statement_ && request_->given.client != nullptr && request_->given.client->has_ended() &&
-      now - statement_->started >= kDisconnectGrace) {
+      now - statement_->started >= kDisconnectGrace()) {
     close({ErrorKind::closed, "its client disconnected during a request"});
     return true;
   }
@@ -396,7 +397,8 @@ void OwnedStream::write() {
       transaction_.is_live() ||
       (!statement_->only_describes() &&
        sql::write_lock_of(sql_of(step.commands.front())) != sql::WriteLock::none);
-  add_look_ahead(step, statement_->control, statement_->look_ahead, request_->ahead_max);
+  add_look_ahead(step, statement_->control, statement_->look_ahead,
+                 std::min(request_->ahead_max, kAheadStatementsMax()));
   send(std::move(step));
 }
 
@@ -477,7 +479,7 @@ void OwnedStream::apply_done(const Step& step, StepReply reply, Term term) {
   state_ = std::move(reply.state);
   if (step.commands.empty()) return;
   const std::size_t count = reply.details.size();
-  if (step.commands.size() > 1) request_->ahead_max = std::min(2 * count, kAheadStatementsMax);
+  if (step.commands.size() > 1) request_->ahead_max = 2 * count;
   if (reply.is_open && (!reply.in_transaction || (count > 1 && !step.expects_transaction)))
     request_->has_unsealed_commit = true;
   if (reply.in_transaction || (count > 1 && step.expects_transaction))

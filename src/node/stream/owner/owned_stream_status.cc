@@ -1,13 +1,14 @@
 // What an OwnedStream reports about itself, and the check of its invariants. None of these
 // functions changes the stream.
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/stream/owner/owned_stream.h"
 
 namespace lockstep::node {
 namespace {
 
 // A stream whose transaction has failed stays active for this long after its last request.
-constexpr Duration kFailureAwaitsClient = seconds(2);
+constexpr Tunable<Duration> kFailureAwaitsClient{"failed_stream_linger", seconds(2)};
 
 }  // namespace
 
@@ -28,7 +29,7 @@ void OwnedStream::add_to(StreamsStatus& status) const {
   // Only this node can tell the client that its transaction has failed. Without the node, the
   // outcome of its COMMIT would be unknown.
   const bool awaits_client = !closed_ && transaction_.mode() == ClientTransaction::Mode::failed &&
-                             now - idle_since_ < kFailureAwaitsClient;
+                             now - idle_since_ < kFailureAwaitsClient();
   if (!is_live && !awaits_client && !request_) return;
   status.active.push_back(
       {.age = now - (is_live || !request_ ? transaction_.began() : request_->started),

@@ -6,13 +6,14 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "sql/util/sql_text.h"
 #include "sql/util/tokens.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kReadOnlySavepointsMax = 10'000;
+constexpr Tunable<std::size_t> kReadOnlySavepointsMax{"read_only_savepoints_max", 10'000};
 
 struct SavepointStatement {
   enum class Verb : std::uint8_t { create, release, roll_back };
@@ -72,9 +73,9 @@ std::optional<StatementReply> ReadOnlySavepoints::execute(std::string_view sql) 
   if (!statement) return std::nullopt;
   const std::uint64_t name = hash64(sql::to_lower(statement->name));
   if (statement->verb == create) {
-    if (names_.size() == kReadOnlySavepointsMax)
+    if (names_.size() == kReadOnlySavepointsMax())
       return savepoint_error("a read-only transaction can have at most " +
-                             std::to_string(kReadOnlySavepointsMax) +
+                             std::to_string(kReadOnlySavepointsMax()) +
                              " open savepoints; release some of them");
     names_.push_back(name);
     return StatementReply();

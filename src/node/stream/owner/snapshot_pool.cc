@@ -3,12 +3,14 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kHeldTimeMax = seconds(3);  // Longer than a drain of the WAL.
-constexpr std::size_t kSpareSnapshotsMax = 16;
+// Longer than a drain of the WAL.
+constexpr Tunable<Duration> kHeldTimeMax{"read_snapshot_wait", seconds(3)};
+constexpr Tunable<std::size_t> kSpareSnapshotsMax{"spare_read_snapshots", 16};
 
 }  // namespace
 
@@ -25,7 +27,7 @@ void SnapshotPool::give_back(StreamSnapshot snapshot) {
   CHECK(taken_ > 0 && snapshot.connection != nullptr);
   --taken_;
   snapshot.connection->end();
-  if (spare_.size() < kSpareSnapshotsMax) spare_.push_back(std::move(snapshot.connection));
+  if (spare_.size() < kSpareSnapshotsMax()) spare_.push_back(std::move(snapshot.connection));
 }
 
 void SnapshotPool::wait(Waiter waiter) {
@@ -39,7 +41,7 @@ void SnapshotPool::resume_waiters(TimePoint now) {
   const std::size_t share = limit_ - limit_ / 4;
   for (auto next = waiters_.begin(); next != waiters_.end();) {
     if (!next->demand->has_ended() && (is_held_ || taken_ >= share) &&
-        now - next->since < kHeldTimeMax) {
+        now - next->since < kHeldTimeMax()) {
       ++next;
       continue;
     }

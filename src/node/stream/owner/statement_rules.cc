@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/stream/connection_pragmas.h"
 #include "sql/util/sql_text.h"
 
@@ -13,7 +14,7 @@ namespace {
 constexpr int kSqliteError = 1;
 constexpr int kSqliteReadOnly = 8;
 constexpr int kSqliteMismatch = 20;
-constexpr std::size_t kAheadBytesMax = std::size_t{256} << 10U;
+constexpr Tunable<std::size_t> kAheadBytesMax{"step_look_ahead_bytes", std::size_t{256} << 10U};
 
 bool may_end_transaction(const Blob& command) {
   const std::string word = sql::first_word(sql_of(command));
@@ -70,7 +71,7 @@ void add_look_ahead(Step& step, sql::TransactionControl control, LookAheadFn& lo
   if (!look_ahead || !goes_on || step.is_read_only) return;
   for (std::string& command : look_ahead({.is_autocommit = !step.expects_transaction,
                                           .statements_max = statements_max,
-                                          .bytes_max = kAheadBytesMax})) {
+                                          .bytes_max = kAheadBytesMax()})) {
     const auto next = sql::transaction_control_of(wire::first_sql_of(command));
     const bool commits = next == sql::TransactionControl::commit && step.expects_transaction;
     if (next != sql::TransactionControl::none && !commits) break;

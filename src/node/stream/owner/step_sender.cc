@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/stream/owner/leader_wait.h"
 #include "node/stream/step_link.h"
 
@@ -10,7 +11,7 @@ namespace lockstep::node {
 namespace {
 
 // A step that has run for long is not given up at its first failures.
-constexpr unsigned kStepFailuresMin = 3;
+constexpr Tunable<unsigned> kStepFailuresMin{"step_attempts_min", 3};
 
 }  // namespace
 
@@ -101,7 +102,7 @@ void StepSender::retry(Sending& sending, const StepReply& reply) {
   const bool needs_record = reply.status == StepReply::Status::needs_record;
   if (sending.failures++ == 0) sending.first_failure = now;
   const bool is_overdue =
-      sending.failures > kStepFailuresMin && now - sending.first_failure >= kStreamRetryTime;
+      sending.failures > kStepFailuresMin() && now - sending.first_failure >= kStreamRetryTime();
   if (sending.stop) {
     // It keeps its own reason.
   } else if ((reply.has_lost_connection && job.step.state.has_connection) ||
@@ -112,7 +113,7 @@ void StepSender::retry(Sending& sending, const StepReply& reply) {
                     .text = "the transaction had no effect: " + reply.error.text,
                     .is_transient = true};
   }
-  const Duration pause = sending.stop || needs_record ? Duration::zero() : kStreamRetryPause;
+  const Duration pause = sending.stop || needs_record ? Duration::zero() : kStreamRetryPause();
   env_.turns.at(now + pause, life_.guard([this, &sending] { attempt(sending); }));
 }
 

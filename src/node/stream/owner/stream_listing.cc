@@ -2,14 +2,15 @@
 
 #include <utility>
 
+#include "base/instruments.h"
 #include "node/common/settings.h"
 #include "node/stream/step_link.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kListInterval = milliseconds(150);
-constexpr unsigned kListCopies = 3;
+constexpr Tunable<Duration> kListInterval{"stream_list_interval", milliseconds(150)};
+constexpr Tunable<unsigned> kListCopies{"stream_list_copies", 3};
 
 }  // namespace
 
@@ -28,12 +29,12 @@ void StreamListing::report() {
                                       .last_step = sender_.last_number(),
                                       .streams = streams()}))
     return;
-  next_report_ = env_.clock.now() + kListInterval;
+  next_report_ = env_.clock.now() + kListInterval();
   if (reports_due_ > 0) --reports_due_;
 }
 
 void StreamListing::repeat_reports() {
-  reports_due_ = kListCopies;
+  reports_due_ = kListCopies();
 }
 
 void StreamListing::tick() {

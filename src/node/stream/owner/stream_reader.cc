@@ -3,14 +3,17 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/read/reader.h"
 #include "node/stream/owner/leader_wait.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kStreamReadWait = seconds(10);  // For the read index to be applied.
-constexpr Duration kReadIndexWait = seconds(1);    // For one response of the leader.
+// For the read index to be applied.
+constexpr Tunable<Duration> kStreamReadWait{"stream_read_apply_timeout", seconds(10)};
+// For one response of the leader.
+constexpr Tunable<Duration> kReadIndexWait{"stream_read_index_timeout", seconds(1)};
 
 }  // namespace
 
@@ -28,19 +31,19 @@ void StreamReader::run(Job job) {
 }
 
 void StreamReader::ask_index(const JobPtr& job) {
-  node_.gate.ask_index(kReadIndexWait, life_.guard([this, job](Result<LogIndex> index) {
+  node_.gate.ask_index(kReadIndexWait(), life_.guard([this, job](Result<LogIndex> index) {
     if (index) return read_at(job, *index);
     const TimePoint now = env_.clock.now();
     if (job->demand->has_ended() || !may_wait_for_leader(node_) ||
-        index.error().code == Errc::busy || now - job->started >= kStreamRetryTime)
+        index.error().code == Errc::busy || now - job->started >= kStreamRetryTime())
       return job->done(std::unexpected(std::move(index).error()));
-    env_.turns.at(now + kStreamRetryPause, life_.guard([this, job] { ask_index(job); }));
+    env_.turns.at(now + kStreamRetryPause(), life_.guard([this, job] { ask_index(job); }));
   }));
 }
 
 void StreamReader::read_at(const JobPtr& job, LogIndex index) {
   node_.applier.when_applied(
-      index, env_.clock.now() + kStreamReadWait, life_.guard([this, job](bool is_applied) {
+      index, env_.clock.now() + kStreamReadWait(), life_.guard([this, job](bool is_applied) {
         if (!is_applied || job->demand->has_ended())
           return job->done(fail(Errc::timeout, "this node has not applied its log in time"));
         // A read that has failed may already have opened the snapshot, so the first floor stays.

@@ -15,7 +15,7 @@ void StreamRecord::add_read(sql::RecordedStatement read, std::size_t bytes_max) 
   CHECK(!has_written());
   const std::size_t bytes = recorded_bytes(read.command);
   if (!is_complete_ || bytes_ + bytes > bytes_max ||
-      memory_.bytes() + bytes > RecordMemory::kBytesMax)
+      memory_.bytes() + bytes > RecordMemory::kBytesMax())
     return give_up();
   transaction_.statements.push_back(std::move(read));
   grow(bytes);

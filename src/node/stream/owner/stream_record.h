@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "base/instruments.h"
 #include "node/stream/step.h"
 
 namespace lockstep::node {
@@ -13,10 +14,10 @@ namespace lockstep::node {
 // Counts the memory of all records of a node. Only StreamRecord changes it.
 class RecordMemory {
  public:
-  static constexpr std::size_t kBytesMax = std::size_t{64} << 20U;
+  static constexpr Tunable<std::size_t> kBytesMax{"all_recorded_bytes_max", std::size_t{64} << 20U};
 
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
-  [[nodiscard]] bool has_room() const { return bytes_ < kBytesMax; }
+  [[nodiscard]] bool has_room() const { return bytes_ < kBytesMax(); }
   // A record that had `before` bytes now has `after`.
   void resize(std::size_t before, std::size_t after);
 
