@@ -52,6 +52,7 @@ void Machine::create_process() {
 
 Status Machine::start() {
   CHECK(process_ == nullptr);
+  host_.reached(*this, Moment::start);
   create_process();
   if (peers_file_) process_->opened = process_->supervisor->recover_with(*peers_file_);
   if (process_->opened) process_->supervisor->start();
@@ -67,6 +68,8 @@ Status Machine::finish_opening() {
   const TurnWatch restart_the_watch(false);
   if (disk_.dead()) return fail(Errc::io, "crashed during disk I/O");
   if (trace_.enabled()) trace_raft_state();
+  if (process_->opened && repairing()) host_.reached(*this, Moment::repair);
+  if (process_->opened && running() && peers_file_) host_.reached(*this, Moment::forced_recovery);
   return process_->opened;
 }
 
@@ -170,6 +173,7 @@ void Machine::stop(bool leave_cluster) {
 
 void Machine::stop_began() {
   if (options_.watcher != nullptr) options_.watcher->stop_began(*this);
+  host_.reached(*this, Moment::stop);
 }
 
 void Machine::stop_finished(const Status& status) {
@@ -281,6 +285,7 @@ void Machine::receive(std::string frame, std::uint64_t id) {
 
 bool Machine::handle(api::Request request, api::Responder::Sink answer) {
   if (!listening()) return false;
+  host_.request_arrived(*this, request);
   ++process_->requests;
   process_->last_request_at = active_time();
   const auto outlet =

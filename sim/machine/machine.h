@@ -64,6 +64,9 @@ class MachineHost {
   virtual void before_sync(Machine& /*machine*/, std::string_view /*file*/) {}
   // It writes to the write-ahead file of its database. Likewise.
   virtual void wal_written(Machine& /*machine*/) {}
+  // These two are called inside a step of the process, so they must not crash or start a machine.
+  virtual void reached(Machine& /*machine*/, Moment /*moment*/) {}
+  virtual void request_arrived(Machine& /*machine*/, const api::Request& /*request*/) {}
   // The -cdc-config of a process that starts, or null.
   virtual std::shared_ptr<api::ChangeService> change_service(const env::Clock& /*clock*/,
                                                              env::Turns& /*turns*/) {

@@ -67,6 +67,25 @@ enum class Sign : std::uint8_t {
   dns_partial,       // a DNS answer omitted a node
   dns_stale,         // or contained an earlier address
   dns_foreign,       // or a node of another cluster
+  // Each of these counts once in a run. See sim/run/aims/aim.h.
+  aimed_at_start,
+  aimed_at_repair,
+  aimed_at_stop,
+  aimed_at_forced_recovery,
+  aimed_at_transfer,
+  aimed_at_commit,
+  aimed_at_proposal,
+  aimed_at_retry,
+  aimed_at_store_request,
+  aimed_at_store_write,
+  aimed_at_campaign,
+  aimed_at_election,
+  aimed_at_catch_up,
+  aimed_at_snapshot_transfer,
+  aimed_at_install,
+  aimed_at_checkpoint,
+  aimed_at_message,
+  aimed_at_recovery,
   count_
 };
 inline constexpr std::size_t kSigns = static_cast<std::size_t>(Sign::count_);
@@ -132,6 +151,24 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "partial DNS answer",
     "stale DNS answer",
     "foreign DNS answer",
+    "fault aimed at a start",
+    "fault aimed at a repair",
+    "fault aimed at a graceful stop",
+    "fault aimed at a forced recovery",
+    "fault aimed at a leadership transfer",
+    "fault aimed at a commit request",
+    "fault aimed at a proposed commit",
+    "fault aimed at a commit's retry",
+    "fault aimed at an object store request",
+    "fault aimed at an object store write",
+    "fault aimed at a campaign",
+    "fault aimed at a new leader",
+    "fault aimed at a catch-up",
+    "fault aimed at a snapshot transfer",
+    "fault aimed at a snapshot installation",
+    "fault aimed at a checkpoint",
+    "fault aimed at a message",
+    "fault aimed at an earlier fault's recovery",
 };
 
 }  // namespace lockstep::sim

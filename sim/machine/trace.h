@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +14,7 @@
 
 #include "base/hash.h"
 #include "base/time.h"
+#include "sim/machine/moment.h"
 #include "sim/machine/signs.h"
 #include "sim/machine/trace_event.h"
 
@@ -21,6 +23,8 @@ namespace lockstep::sim {
 class Trace {
  public:
   using Sink = std::function<void(const TraceEvent& event)>;
+  using MomentHook =
+      std::function<void(Moment moment, std::size_t node, std::optional<std::size_t> peer)>;
   // In place of a machine's number, for an event of the whole cluster.
   static constexpr std::size_t kCluster = SIZE_MAX;
 
@@ -48,6 +52,12 @@ class Trace {
   // Ends all faults of this type from emit_fault_until() now.
   void end_faults(std::string_view type);
 
+  // Reports a moment to the hook; not hashed. `peer` is the other node that takes part in it.
+  void reach(Moment moment, std::size_t node, std::optional<std::size_t> peer = {}) {
+    if (moment_hook_) moment_hook_(moment, node, peer);
+  }
+  void watch_moments(MomentHook hook) { moment_hook_ = std::move(hook); }
+
   // Counts a sign; not hashed.
   void count(Sign sign) { ++signs_[static_cast<std::size_t>(sign)]; }
   [[nodiscard]] const Signs& signs() const { return signs_; }
@@ -66,6 +76,7 @@ class Trace {
   std::uint64_t step_ = 0;
   Sink sink_;
   std::function<void(TimePoint next)> hook_;
+  MomentHook moment_hook_;
   std::vector<std::string> names_;
   std::vector<TraceEvent> heals_;  // Still to be emitted, in the order of their times.
 };

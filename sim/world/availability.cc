@@ -88,6 +88,13 @@ Swarm draw_availability_swarm(Rng& rng) {
   return swarm;
 }
 
+// Half of the seeds with faults aim some. Most of those also vary tunables, so that a third of the
+// seeds have neither.
+void draw_aimed_faults(Rng rng, Swarm& swarm) {
+  if (swarm.any_fault() && rng.chance(swarm.tunables.empty() ? 1 : 6, 8))
+    swarm.aimed_faults_max = rng.between(4, 10);
+}
+
 }  // namespace
 
 Swarm draw_seed_swarm(std::uint64_t seed) {
@@ -97,6 +104,7 @@ Swarm draw_seed_swarm(std::uint64_t seed) {
   if (is_taken) return draw_availability_swarm(rng);
   draw_versions(Rng(seed).derive("versions"), swarm);
   draw_tunables(Rng(seed).derive("tunables"), swarm);
+  draw_aimed_faults(Rng(seed).derive("aimed faults in use"), swarm);
   return swarm;
 }
 

@@ -156,6 +156,8 @@ struct Swarm {
   [[nodiscard]] bool draws(Fault fault) const {
     return faults[static_cast<std::size_t>(fault)] > 0;
   }
+  // The most faults that are aimed at moments in a run. See sim/run/aims/aim.h.
+  std::size_t aimed_faults_max = 0;
   // Variants of faults that are drawn, each on a switch of its own. Rot makes blocks unreadable,
   // too; a full disk has no room for what does not grow; not a file's sync fails, but the folder.
   RefusalSet refusals;

@@ -121,6 +121,8 @@ std::string describe(const Swarm& swarm) {
                           ms(reap.read_replicas));
   if (swarm.scarcity) faults += ", memory pressure and slow clients";
   if (swarm.changes.failures_per_100 > 0) faults += ", webhook failures";
+  if (swarm.aimed_faults_max > 0)
+    faults += fmt::format("; up to {} aimed at moments", swarm.aimed_faults_max);
   if (swarm.has_calm) faults += "; one calm period";
   const node::NodeOptions& node = swarm.node;
   return fmt::format(

@@ -21,6 +21,14 @@ std::string machine_name(std::size_t number) {
   return "n" + std::to_string(number + 1);
 }
 
+std::optional<Moment> moment_of(const wire::Frame& frame) {
+  if (std::holds_alternative<wire::SettleRequest>(frame.body)) return Moment::settle;
+  const auto* message = std::get_if<raft::Message>(&frame.body);
+  if (message != nullptr && std::holds_alternative<raft::TimeoutNow>(message->body))
+    return Moment::transfer;
+  return std::nullopt;
+}
+
 }  // namespace
 
 World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
@@ -101,6 +109,9 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
   if (swarm_.asks_for_grounds && frame && machine.running())
     ask_for_ground(machine, *frame, promise);
   if (strangers_until_ > now()) repeat_as_stranger(bytes);
+  if (const auto moment = frame ? moment_of(*frame) : std::nullopt)
+    for (const auto& peer : machines_)
+      if (peer->name() == frame->to.value) trace_.reach(*moment, from, peer->number());
   if (promise == Promise::none) return;
   keep_for_late(*frame, bytes);
   if (on_promise) on_promise(from, promise);

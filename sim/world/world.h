@@ -199,6 +199,8 @@ class World final : public MachineHost {
   std::function<void(std::size_t machine, std::string_view file)> on_sync;
   // Likewise inside one that applies entries.
   std::function<void(std::size_t machine)> on_wal_write;
+  // Called when a client's request reaches a process, before the process sees it.
+  std::function<void(std::size_t machine, const api::Request& request)> on_request;
   // May change what a machine is started with.
   std::function<void(std::size_t machine, node::NodeOptions& options)> on_start;
   // Replaces the change capture that the swarm describes.
@@ -226,6 +228,10 @@ class World final : public MachineHost {
   void configure_handler(Machine& machine, api::HandlerOptions& options) override;
   void wal_written(Machine& machine) override {
     if (on_wal_write) on_wal_write(machine.number());
+  }
+  void reached(Machine& machine, Moment moment) override { trace_.reach(moment, machine.number()); }
+  void request_arrived(Machine& machine, const api::Request& request) override {
+    if (on_request) on_request(machine.number(), request);
   }
 
  private:

@@ -26,10 +26,18 @@ struct OtherType {
   std::string_view name;
   bool (*fits)(const wire::FrameBody&);
 };
-constexpr std::array<OtherType, 4> kOtherTypes{{{"forward", is<wire::Forward>},
-                                                {"forward-reply", is<wire::ForwardReply>},
-                                                {"read", is<wire::ReadAsk>},
-                                                {"read-reply", is<wire::ReadReply>}}};
+constexpr auto kOtherTypes = std::to_array<OtherType>({
+    {"forward", is<wire::Forward>},
+    {"forward-reply", is<wire::ForwardReply>},
+    {"read", is<wire::ReadAsk>},
+    {"read-reply", is<wire::ReadReply>},
+    {"join", is<wire::JoinAsk>},
+    {"join-reply", is<wire::JoinReply>},
+    {"image", is<wire::ImageAsk>},
+    {"image-reply", is<wire::ImageReply>},
+    {"settle", is<wire::SettleRequest>},
+    {"settle-reply", is<wire::SettleReply>},
+});
 
 LogIndex index_of(const raft::Message& message) {
   if (const auto* append = std::get_if<raft::Append>(&message.body))

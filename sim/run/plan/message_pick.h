@@ -13,7 +13,7 @@ namespace lockstep::sim {
 
 struct MessagePick {
   // vote, vote-reply, append, append-reply, timeout-now, image-offer; or, without term and index:
-  // forward, forward-reply, read, read-reply.
+  // forward, read, join, image and settle, each also with -reply.
   std::string type;
   std::uint64_t term = 0;  // exactly; 0: any
   // At least, for entries travel in batches: the last one that it carries, acknowledges or names.

@@ -178,6 +178,19 @@ enum class Trigger : std::uint8_t {
   file_sync,
   reopen,
   log_sync,
+  // MomentWatch (sim/run/replay/moment_watch.h) reports those from here to `catch_up`.
+  start,
+  repair,
+  stop,
+  forced_recovery,
+  transfer,
+  commit,
+  commit_proposed,
+  retry,
+  store_request,
+  store_write,
+  campaign,
+  catch_up,
   message,  // Param::on never has this value; see Param::message.
   count_
 };

@@ -7,6 +7,15 @@
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Whether the step follows the moment just before its node opens the disk.
+bool precedes_opening(const PlanStep& step, const Cause& cause) {
+  return (cause.trigger == Trigger::reopen || cause.trigger == Trigger::start) &&
+         step.node() == cause.node;
+}
+
+}  // namespace
 
 Rng corruption_rng(std::uint64_t seed, std::uint64_t skip) {
   Rng rng = Rng(seed).derive("nemesis");
@@ -49,7 +58,7 @@ std::size_t FaultInjector::damageable(std::size_t machine) {
 
 std::optional<std::string> FaultInjector::obstacle(const PlanStep& step, const Cause& cause) const {
   if (step.verb == Verb::transfer_leadership && !world_.leader()) return "there was no leader";
-  const bool in_io = step.verb == Verb::crash_in_io && cause.trigger != Trigger::reopen;
+  const bool in_io = step.verb == Verb::crash_in_io && !precedes_opening(step, cause);
   if (!in_io && step.verb != Verb::pause && step.verb != Verb::snapshot) return std::nullopt;
   const Machine& machine = world_.machine(step.node());
   if (step.verb == Verb::pause && machine.paused()) return machine.name() + " was already paused";
@@ -66,7 +75,7 @@ void FaultInjector::inject_in_process(const PlanStep& step, const Cause& cause) 
   switch (step.verb) {
     case Verb::crash_in_io: {
       const auto operations = static_cast<std::uint64_t>(step.get(Param::operations));
-      if (cause.trigger != Trigger::reopen)
+      if (!precedes_opening(step, cause))
         return world_.crash_in_job(machine, operations, crash, restart);
       // The process that is to crash has not started yet.
       crash.power = crash.power && !world_.swarm().steady_power;

@@ -30,6 +30,7 @@ void MessageFaults::intercept() {
 void MessageFaults::watch(Watch watch) {
   intercept();
   watch_ = std::move(watch);
+  is_watching_ = true;
 }
 
 void MessageFaults::inject(const PlanStep& step) {
@@ -62,8 +63,8 @@ void MessageFaults::deliver(Message message) const {
 
 void MessageFaults::carry(Message message) {
   Trace& trace = world_.trace();
-  if (const auto type = watch_ ? message_type(message.frame) : ""; !type.empty())
-    watch_(message.from, type);
+  if (const auto type = is_watching_ ? message_type(message.frame) : ""; !type.empty())
+    watch_(message.from, message.to, type);
   const std::vector<PlanStep> picked = std::exchange(picked_, {});
   std::vector<Verb> faults;
   for (const PlanStep& step : picked) {

@@ -20,7 +20,8 @@ namespace lockstep::sim {
 
 class MessageFaults {
  public:
-  using Watch = std::function<void(std::size_t sender, std::string_view type)>;
+  using Watch =
+      std::function<void(std::size_t sender, std::size_t receiver, std::string_view type)>;
 
   // No event of `world` may run after this object is gone.
   explicit MessageFaults(World& world) : world_(world), rng_(world.rng().derive("messages")) {}
@@ -29,6 +30,8 @@ class MessageFaults {
 
   // `watch` is called for each message that has a type, before its fate is decided.
   void watch(Watch watch);
+  // Suspends or resumes those calls. The watch function itself may call this.
+  void set_watching(bool is_watching) { is_watching_ = is_watching; }
   // Precondition: is_message_fault(step.verb). A step with `message` must be injected from within
   // the watch function, and acts on that message.
   void inject(const PlanStep& step);
@@ -56,6 +59,7 @@ class MessageFaults {
   Rng rng_;
   SimNetwork::Deliver deliver_;  // The world's own delivery; empty before the first use.
   Watch watch_;
+  bool is_watching_ = false;
   std::vector<PlanStep> picked_;            // The faults of the message that is being carried.
   std::map<std::uint64_t, Active> active_;  // By id, in the order of their injection.
   std::uint64_t last_id_ = 0;

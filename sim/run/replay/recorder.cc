@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <ranges>
+#include <utility>
 
 #include "base/check.h"
 #include "sim/run/replay/operations.h"
@@ -45,10 +46,10 @@ void PlanRecorder::begin(World& world, Plan plan) {
   plan_.workload_requests = 0;
 }
 
-Cause PlanRecorder::saw(Trigger trigger, std::size_t node) {
+Cause PlanRecorder::saw(Trigger trigger, std::size_t node, std::string_view message) {
   const TimePoint now = world_->now();
   // A step that waits for an election takes whichever node wins it.
-  Seen& seen = seen_[{trigger, trigger == Trigger::elected ? 0 : node}];
+  Seen& seen = seen_[{trigger, trigger == Trigger::elected ? 0 : node, message}];
   if (seen.latest != now) seen = {.earlier = seen.latest, .latest = now, .count = 0};
   const TimePoint earlier = std::max(seen.earlier, settled_ < now ? settled_ : seen.earlier);
   const Duration before = std::min((now - earlier) / 2, kArmedBeforeMax);

@@ -6,7 +6,8 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <utility>
+#include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "sim/clients/client.h"
@@ -43,7 +44,8 @@ class PlanRecorder final : public ClientObserver {
   void begin(World& world, Plan plan);
 
   // Every event of a kind that faults may follow must be reported, so that they can be told apart.
-  Cause saw(Trigger trigger, std::size_t node);
+  // `message` is the type of a Trigger::message, from message_types().
+  Cause saw(Trigger trigger, std::size_t node, std::string_view message = {});
   // The step happens now.
   void add(PlanStep step, const Cause& cause = {});
   void set_checkpoint(std::size_t step, std::uint64_t hash);
@@ -75,7 +77,7 @@ class PlanRecorder final : public ClientObserver {
 
   World* world_ = nullptr;
   Plan plan_;
-  std::map<std::pair<Trigger, std::size_t>, Seen> seen_;
+  std::map<std::tuple<Trigger, std::size_t, std::string_view>, Seen> seen_;
   TimePoint settled_{};  // Of the `ready` marker or the last election.
   std::vector<std::uint16_t> checkpoints_;
   std::uint64_t operation_requests_ = 0;

@@ -23,13 +23,20 @@ bool crashes_at_point(const PlanStep& step, const Cause& cause) {
 
 }  // namespace
 
+bool strikes_within_event(const PlanStep& step) {
+  return step.get(Param::after) == 0 && acts_within_event(step.verb);
+}
+
 Triggers::Triggers(World& world, NodeNames& names, MessageFaults& messages, Inject inject,
                    Occurred occurred)
     : world_(world),
       names_(names),
       messages_(messages),
       inject_(std::move(inject)),
-      occurred_(std::move(occurred)) {
+      occurred_(std::move(occurred)),
+      moments_(world, [this](Trigger trigger, std::size_t node, std::optional<std::size_t>) {
+        on_event(trigger, node);
+      }) {
   const auto hook = [this](Trigger trigger) {
     return [this, trigger](std::size_t machine) { on_event(trigger, machine); };
   };
@@ -48,7 +55,7 @@ Triggers::Triggers(World& world, NodeNames& names, MessageFaults& messages, Inje
 
 void Triggers::arm(PlanStep step) {
   if (step.trigger() == Trigger::message)
-    messages_.watch([this](std::size_t sender, std::string_view type) {
+    messages_.watch([this](std::size_t sender, std::size_t, std::string_view type) {
       on_event(Trigger::message, sender, type);
     });
   armed_.push_back({std::move(step), world_.now()});
@@ -98,7 +105,7 @@ bool Triggers::is_awaited(Armed& armed, std::size_t machine) {
 void Triggers::fire(const PlanStep& step, const Cause& cause) {
   occurred_(step);
   const Duration after = step.duration(Param::after);
-  if (after == Duration::zero() && acts_within_event(step.verb)) return inject_(step, cause);
+  if (strikes_within_event(step)) return inject_(step, cause);
   // The crash must wait for the end of the node's job, which must not reach the disk again.
   if (crashes_at_point(step, cause))
     world_.machine(cause.node)

@@ -11,10 +11,15 @@
 #include "sim/run/plan/node_names.h"
 #include "sim/run/plan/plan.h"
 #include "sim/run/replay/message_faults.h"
+#include "sim/run/replay/moment_watch.h"
 #include "sim/run/replay/recorder.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+
+// Whether the fault begins in the middle of the node's step in which its event occurs. Other faults
+// begin in an event of their own, after Param::after.
+bool strikes_within_event(const PlanStep& step);
 
 class Triggers {
  public:
@@ -52,6 +57,7 @@ class Triggers {
   MessageFaults& messages_;
   Inject inject_;
   Occurred occurred_;
+  MomentWatch moments_;
   std::list<Armed> armed_;
   std::uint64_t cancellations_ = 0;
 };

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "sim/machine/util/excluded.h"
+#include "sim/run/aims/aimed_faults.h"
 #include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
@@ -39,7 +40,12 @@ Nemesis::Nemesis(World& world, PlanRecorder* recorder)
       rng_(world.rng().derive("nemesis")),
       reactions_(world.rng().derive("reactions")),
       folder_calls_(world.rng().derive("folder calls")),
-      tally_(world.swarm()) {}
+      tally_(world.swarm()) {
+  if (world.swarm().aimed_faults_max > 0)
+    aimed_ = std::make_unique<AimedFaults>(world, injector_, tally_, recorder);
+}
+
+Nemesis::~Nemesis() = default;
 
 bool Nemesis::wants(Fault fault) const {
   return active() && world_.swarm().faults[static_cast<std::size_t>(fault)] > 0;
@@ -71,6 +77,20 @@ void Nemesis::start(TimePoint until) {
   react_to_admissions();
   react_to_stream_commits();
   schedule();
+  if (!aimed_) return;
+  Rng rng = world_.rng().derive("aims");
+  aimed_->start(draw_aims(rng, world_.swarm()), until);
+}
+
+void Nemesis::stop() {
+  until_ = world_.now();
+  if (aimed_) aimed_->stop();
+}
+
+void Nemesis::resume(TimePoint until) {
+  until_ = until;
+  if (aimed_) aimed_->resume(until);
+  if (!is_scheduled_) schedule();
 }
 
 void Nemesis::schedule() {

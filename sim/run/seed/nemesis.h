@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -15,20 +16,20 @@
 
 namespace lockstep::sim {
 
+class AimedFaults;
+
 class Nemesis {
  public:
   // `world` and `recorder`, which may be null, outlive it.
   explicit Nemesis(World& world, PlanRecorder* recorder = nullptr);
+  ~Nemesis();
 
   // Strikes until `until`. Ending what it began is World::heal()'s business.
   void start(TimePoint until);
   // From here on nothing begins.
-  void stop() { until_ = world_.now(); }
+  void stop();
   // After stop(): strikes again, until `until`.
-  void resume(TimePoint until) {
-    until_ = until;
-    if (!is_scheduled_) schedule();
-  }
+  void resume(TimePoint until);
   // Before the machines start: what happens while the founders find each other.
   void begin_founding();
   // One fault, now.
@@ -100,6 +101,7 @@ class Nemesis {
   Rng folder_calls_;
   TimePoint until_{};
   FaultTally tally_;
+  std::unique_ptr<AimedFaults> aimed_;  // Null unless the swarm has aimed faults.
   std::uint64_t strikes_ = 0;
   std::optional<std::size_t> stream_proposals_;  // How many were seen, once they are watched.
   bool is_scheduled_ = false;

@@ -2,14 +2,17 @@
 // an admission, an election; in the middle of a read round, of an append, of an image transfer.
 #include <utility>
 
+#include "sim/run/aims/aimed_faults.h"
 #include "sim/run/seed/nemesis.h"
 #include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
 
 Cause Nemesis::saw(Trigger trigger, std::size_t machine) {
-  if (recorder_ != nullptr) return recorder_->saw(trigger, machine);
-  return {.trigger = trigger, .node = machine};
+  const Cause cause = recorder_ != nullptr ? recorder_->saw(trigger, machine)
+                                           : Cause{.trigger = trigger, .node = machine};
+  if (aimed_) aimed_->saw(cause);
+  return cause;
 }
 
 void Nemesis::begin_founding() {
@@ -30,7 +33,7 @@ void Nemesis::react_to_promises() {
   const bool wanted = wants(Fault::crash_after_vote) || wants(Fault::crash_after_ack) ||
                       wants(Fault::pause_in_round) || wants(Fault::snapshot_in_fetch) ||
                       wants(Fault::stalled_lane);
-  if (!wanted) return;
+  if (!wanted && !aimed_) return;
   world_.on_promise = [this](std::size_t machine, Promise promise) {
     const Cause cause = saw(trigger_of(promise), machine);
     if (promise == Promise::vote || promise == Promise::image_ask)
@@ -160,7 +163,7 @@ void Nemesis::react_to_applying() {
 
 // The steps of taking an image over are few and rare: half of them are cut short.
 void Nemesis::react_to_reopenings() {
-  if (!wants(Fault::die_in_job)) return;
+  if (!wants(Fault::die_in_job) && !aimed_) return;
   world_.on_reopen = [this](std::size_t machine) {
     const Cause cause = saw(Trigger::reopen, machine);
     if (!wants(Fault::die_in_job) || !reactions_.chance(1, 2)) return;

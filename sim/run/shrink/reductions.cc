@@ -206,16 +206,22 @@ void drop_nodes(Plan& plan, unsigned, Rng& rng) {
     if (setting.name == "discovery_expect") setting.value = setting.value == 5 ? 3 : 2;
 }
 
+bool needs_message(const PlanStep& step) {
+  return is_message_fault(step.verb) || step.verb == Verb::await_message;
+}
+
 // Pairs of a step and an optional parameter that it has.
 std::vector<std::pair<std::size_t, Param>> details_of(const Plan& plan) {
   constexpr std::array kOptional = {
       Param::min_index,  Param::freshness, Param::backup,    Param::bytes,      Param::rounds,
       Param::db_timeout, Param::unified,   Param::reuse_key, Param::idempotent, Param::via,
-      Param::count,      Param::power,     Param::loses,     Param::on};
+      Param::count,      Param::power,     Param::loses,     Param::on,         Param::message};
   std::vector<std::pair<std::size_t, Param>> details;
   for (std::size_t i = 0; i < plan.steps.size(); ++i)
     for (const Param param : kOptional)
-      if (plan.steps[i].get(param) != 0) details.emplace_back(i, param);
+      if (plan.steps[i].get(param) != 0 &&
+          (param != Param::message || !needs_message(plan.steps[i])))
+        details.emplace_back(i, param);
   return details;
 }
 
@@ -228,7 +234,8 @@ void drop_details(Plan& plan, unsigned level, Rng& rng) {
     if (param == Param::loses && step.verb == Verb::power_loss) step.verb = Verb::kill;
     if (param == Param::freshness) step.set(Param::strict, 0);
     if (param == Param::idempotent) step.set(Param::reuse_key, 0).delays.clear();
-    if (param == Param::on) step.set(Param::of, 0).set(Param::nth, 0).set(Param::after, 0);
+    if (param == Param::on || param == Param::message)
+      step.set(Param::of, 0).set(Param::nth, 0).set(Param::after, 0);
   }
 }
 
