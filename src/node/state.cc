@@ -101,8 +101,8 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       snapshotter(env, snapshotter_options(options), log->stretches(), consensus, *database,
                   {.relieve =
                        [this] {
-                         read_pool.interrupt(kLongRead);
-                         streams.end_snapshots(kLongRead);
+                         read_pool.interrupt(kLongReadAge());
+                         streams.end_snapshots(kLongReadAge());
                          images.release();
                        },
                    .job_done =
@@ -313,7 +313,7 @@ void Node::State::admit_writes() {
 }
 
 std::optional<Duration> Node::State::oldest_wal_reader() const {
-  const auto transfer = images.is_pinned() ? std::optional(kLongRead) : std::nullopt;
+  const auto transfer = images.is_pinned() ? std::optional(kLongReadAge()) : std::nullopt;
   return std::max({read_pool.oldest_long_read(), streams.oldest_snapshot(), transfer});
 }
 

@@ -20,7 +20,6 @@ namespace lockstep::node {
 
 // A drain waits for younger reads. Older ones are interrupted once the WAL exceeds its limit.
 inline constexpr Tunable<Duration> kLongReadAge{"wal_long_read_age", seconds(1)};
-inline constexpr Duration kLongRead = kLongReadAge.production();
 inline Duration drain_time_max() {
   return 2 * kLongReadAge();
 }
