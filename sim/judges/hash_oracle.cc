@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 
 void HashOracle::after_step(TimePoint now, std::size_t number, const node::Node& node) {
+  static_assert(excluded("the hashes of replicas"));
   const wire::HashPoint point = node.newest_hash();
   if (std::exchange(newest_[number], point.index) == point.index) return;
   const auto term = node.core().term_at(point.index);

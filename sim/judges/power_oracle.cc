@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/judges/resources/stored_database.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/vfs/vfs.h"
 #include "storage/log/log_format.h"
@@ -13,6 +14,10 @@
 
 namespace lockstep::sim {
 namespace {
+
+// The files are read at the first sync of the manifest after a start, and then at this interval.
+// Each manifest takes two syncs.
+constexpr unsigned kManifestSyncsPerCheck = 128;
 
 // The node on the copy opens, and never takes a step.
 class Nobody final : public MachineHost {
@@ -53,6 +58,9 @@ PowerOracle::PowerOracle(Violations& violations, EventQueue& queue, Rng rng, Opt
       thorough_(thorough) {}
 
 void PowerOracle::before_sync(Machine& machine, std::string_view file) {
+  if (file == storage::kManifestName && machine.running() &&
+      manifests_of_start_[{machine.number(), machine.starts()}]++ % kManifestSyncsPerCheck == 0)
+    check_stored_database(machine);
   // What was given up halfway is taken up again. At the second sync one copy of it is durable.
   const auto refused = machine.disk().refusals()[static_cast<std::size_t>(Refusal::full_overwrite)];
   if (refused > 0 && file == storage::kManifestName &&
@@ -70,8 +78,29 @@ void PowerOracle::before_sync(Machine& machine, std::string_view file) {
   try_later(machine, {.moment = std::move(situation)}, kLosses[rng_.below(kLosses.size())]);
 }
 
+// A power loss now may drop the new manifest, and keep every write to the database and its WAL.
+void PowerOracle::check_stored_database(Machine& machine) {
+  if (machine.disk().tampered_with() && excluded("copies of corrupt files")) return;
+  SimDisk copy(Rng(1));
+  copy.copy_from(machine.disk(), storage::kManifestName);
+  copy.lose_power(Loss::all);
+  violations_.judged("state not durable across power loss");
+  const auto manifest = storage::look_at_manifest(copy);
+  if (!manifest || !*manifest)
+    return violations_.report(queue_.now(), "state not durable across power loss",
+                              fmt::format("{} runs without a durable manifest", machine.name()));
+  const storage::DurableState& state = **manifest;
+  // Release 0.1.0 stored no hash, and the files of an installation have other names.
+  if (!state.page_sum || state.installing) return;
+  if (const std::string error = stored_database_error(machine.disk(), state); !error.empty())
+    violations_.report(
+        queue_.now(), "state not durable across power loss",
+        fmt::format("the durable manifest of {} names the database at index {}, but {}",
+                    machine.name(), state.index.value, error));
+}
+
 void PowerOracle::opened(Machine& machine, Past past) {
-  if (past.damage && past.failed_sync) return;
+  if (past.damage && past.failed_sync && excluded("copies of corrupt files")) return;
   // Under a page that is not synced there may be a rotten one; a log that was mended is synced.
   const auto matters = [past](const std::string& name) {
     return past.damage ? name.starts_with("log-") : !name.starts_with("tmp.");
@@ -86,6 +115,7 @@ void PowerOracle::opened(Machine& machine, Past past) {
 
 // Not now: SQLite may be in the middle of a call.
 void PowerOracle::try_later(Machine& machine, Trial trial, Loss loss) {
+  static_assert(excluded("the state of the Raft core"));
   if (machine.running()) {
     const raft::Core& core = machine.node().core();
     trial.durable = {core.durable_index(), core.term_at(core.durable_index()).value_or(Term{})};
@@ -129,7 +159,9 @@ void PowerOracle::judge(Trial& trial) {
     report("state not durable across power loss",
            fmt::format("expected term {} or later, got {}", trial.term.value, core.term().value));
   // An image takes the place of a log that does not lead to it.
-  const bool has_image = core.first_index().prev() > trial.applied;
+  const auto manifest = storage::look_at_manifest(*trial.disk);
+  const bool has_image = manifest && *manifest && !(*manifest)->image_membership.empty() &&
+                         (*manifest)->index > trial.applied;
   if (!has_image && core.term_at(trial.durable.index) != trial.durable.term &&
       trial.durable.index >= core.first_index())
     report("state not durable across power loss",

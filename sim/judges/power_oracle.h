@@ -3,6 +3,9 @@
 // power instead, and a node is started on it: it must open without a repair, and know what the
 // living one takes for durable. That is tried before syncs, when most is at stake, once a run in
 // each situation: by the kind of file, and by what else is not synced.
+//
+// It also reads the database files itself while a new manifest is stored, because the previous one
+// must stay true until then.
 #pragma once
 
 #include <functional>
@@ -44,6 +47,7 @@ class PowerOracle {
   struct Trial;
   void try_later(Machine& machine, Trial trial, Loss loss);
   void judge(Trial& trial);
+  void check_stored_database(Machine& machine);
 
   Violations& violations_;
   EventQueue& queue_;
@@ -53,6 +57,8 @@ class PowerOracle {
   std::set<std::string> situations_;
   // Syncs of the manifest, by machine and by how often its disk had refused until then.
   std::map<std::pair<std::size_t, std::uint64_t>, unsigned> manifests_;
+  // Syncs of the manifest by a running node, by machine and by Machine::starts().
+  std::map<std::pair<std::size_t, std::uint64_t>, unsigned> manifests_of_start_;
   std::map<std::size_t, raft::HardState> promised_;  // the last that was looked for on each disk
 };
 

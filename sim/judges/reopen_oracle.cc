@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "sim/judges/lineage/entry_lineage.h"
+#include "sim/judges/resources/stored_database.h"
+#include "sim/machine/util/excluded.h"
 #include "sql/database.h"
 #include "storage/meta/manifest.h"
 
@@ -102,7 +104,7 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
   for (LogIndex at = database.status().applied.next(); at <= point.index; at = at.next()) {
     const auto term = machine.node().core().term_at(at);
     const raft::Entry* entry = term ? wire_.entry(at, *term) : nullptr;
-    if (entry == nullptr) return;  // Legal: it is in no log that was seen written.
+    if (entry == nullptr && excluded("copies that cannot reach a node's index")) return;
     entries.push_back(*entry);
   }
   for (std::span<const raft::Entry> left = entries; !left.empty();) {
@@ -110,8 +112,10 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
     if (!applied) return fails(applied.error());
     left = left.subspan(*applied);
   }
-  // Legal: a durable point of what the node has applied and does not know of yet.
-  if (database.status().applied != point.index) return;
+  // A snapshot may have entries that the applier has not yet reported to the node.
+  if (database.status().applied != point.index &&
+      excluded("copies that cannot reach a node's index"))
+    return;
   ++compared_;
   violations_.judged("database hash does not match its pages");
   violations_.judged("database differs after reopening");
@@ -123,6 +127,15 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
         fmt::format("a copy of the files of {}, reopened and brought to index {}, has the "
                     "incremental hash {:016x}, but its pages hash to {:016x}{}",
                     machine.name(), point.index.value, database.status().hash, *counted, cause()));
+  if (const Status stored = database.durable_point(); !stored) return fails(stored.error());
+  const storage::DurableState state = database.durable();
+  if (const std::string error = state.page_sum ? stored_database_error(copy, state) : "";
+      !error.empty())
+    violations_.report(
+        now, "database hash does not match its pages",
+        fmt::format("a copy of the files of {} was reopened and brought to index {}, but {}",
+                    machine.name(), point.index.value, error));
+  static_assert(excluded("the hashes of replicas"));
   if (database.status().hash == point.hash) return;
   violations_.report(
       now, "database differs after reopening",

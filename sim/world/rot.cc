@@ -134,7 +134,9 @@ std::vector<RotPlace> spare_slots_of(Machine& machine) {
       std::string other = bytes;
       alone.replace(storage::kSlotBytes - at, storage::kSlotBytes, storage::kSlotBytes, '\0');
       other.replace(at, storage::kSlotBytes, storage::kSlotBytes, '\0');
-      if (holds(name, alone) && holds(name, other)) slots.push_back({name, at});
+      const bool is_spare = holds(name, alone) && holds(name, other);
+      if (is_spare || !excluded("corruption of both copies of the vote or manifest"))
+        slots.push_back({name, at});
     }
   }
   return slots;
@@ -153,8 +155,8 @@ bool displace(const Swarm& swarm, SimDisk& disk, const RotPlace& place,
   if (swarm.misplaces_writes && (!swarm.loses_writes || rng.chance(1, 3))) {
     const RotPlace& other = places[rng.below(places.size())];
     // A copy of the last batches in an earlier place can hide where the log ends.
-    if (other.file != place.file || other.is_near_end ||
-        !disk.misplace(place.file, other.offset, place.offset))
+    if (other.is_near_end && excluded("misplaced copies of the last log batches")) return false;
+    if (other.file != place.file || !disk.misplace(place.file, other.offset, place.offset))
       return false;
     trace.count(Sign::misplaced_write);
     return true;

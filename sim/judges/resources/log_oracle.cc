@@ -23,6 +23,7 @@ constexpr auto kSamplesAfterSilence = 2 * seconds(302) / kLogSampleInterval;
 
 void LogOracle::transfers_snapshot(std::size_t machine) {
   Seen& seen = seen_[machine];
+  static_assert(excluded("logs retained for a snapshot transfer"));
   if (!seen.retained) seen.retained = seen.durable;
   seen.silent_samples = seen.caught_up_samples = 0;
 }
@@ -54,6 +55,7 @@ void LogOracle::after_step(TimePoint now, const Machine& machine) {
   const bool is_same_process = std::exchange(seen.start, machine.starts()) == machine.starts();
   if (is_same_process && now < seen.next_sample) return;
   seen.next_sample = now + kLogSampleInterval;
+  static_assert(excluded("the state of the Raft core"));
   const node::NodeStatus status = machine.node().status();
   if (seen.retained) seen.retained = std::min(*seen.retained, status.durable);
   // An operator's snapshot may ask for more trailing entries. So may the automatic one that is
