@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "sim/clients/answer.h"
 #include "sim/clients/availability/service_oracle.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -129,6 +130,7 @@ void AgedCluster::set_store_down(bool is_down) {
 }
 
 bool AgedCluster::store_has_worked_for(Duration span) const {
+  static_assert(excluded("retention during an outage"));
   return store_up_since_ && now() - *store_up_since_ >= span;
 }
 
@@ -166,9 +168,10 @@ bool AgedCluster::settle() {
          converge();
 }
 
-std::optional<std::string> AgedCluster::ask(api::Request request) {
+std::optional<std::string> AgedCluster::ask(api::Request request,
+                                            std::optional<std::size_t> machine) {
   const std::string text = fmt::format("{} {:.200}", request.target, request.body);
-  auto response = world.ask(leader(), std::move(request), kSettleBound);
+  auto response = world.ask(machine.value_or(leader()), std::move(request), kSettleBound);
   if (!expect("request never answered", response.has_value(), "{} got no response", text) ||
       !expect("unexpected response",
               response->status == 200 && !response->body.contains("\"error\""),
@@ -177,8 +180,12 @@ std::optional<std::string> AgedCluster::ask(api::Request request) {
   return std::move(response->body);
 }
 
-std::optional<std::vector<std::int64_t>> AgedCluster::query(std::string_view sql) {
-  auto body = ask(json_post("/db/query?level=linearizable", fmt::format(R"(["{}"])", sql)));
+std::optional<std::vector<std::int64_t>> AgedCluster::query(std::string_view sql,
+                                                            std::optional<std::size_t> machine) {
+  const bool is_follower = machine && *machine != leader();
+  auto body = ask(json_post(is_follower ? "/db/query?level=none" : "/db/query?level=linearizable",
+                            fmt::format(R"(["{}"])", sql)),
+                  machine);
   if (!body) return std::nullopt;
   Exchange exchange{.fate = Fate::answered, .response = {}};
   exchange.response.body = std::move(*body);

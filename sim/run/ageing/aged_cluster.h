@@ -63,10 +63,12 @@ class AgedCluster {
 
   // Precondition of these three: the cluster has settled.
   [[nodiscard]] std::size_t leader() const { return world.leader().value_or(0); }
-  // Sends a request that must succeed to the leader, and returns the body of the response.
-  std::optional<std::string> ask(api::Request request);
-  // Returns the integers of the first row. NULL counts as 0.
-  std::optional<std::vector<std::int64_t>> query(std::string_view sql);
+  // Sends a request that must succeed to `machine` or else the leader, and returns the body of the
+  // response.
+  std::optional<std::string> ask(api::Request request, std::optional<std::size_t> machine = {});
+  // Returns the integers of the first row. NULL counts as 0. A follower reads its own replica.
+  std::optional<std::vector<std::int64_t>> query(std::string_view sql,
+                                                 std::optional<std::size_t> machine = {});
 
   // Draws any machine but the absent one.
   std::size_t draw_machine(Rng& rng) const;

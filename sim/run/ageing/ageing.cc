@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/machine/util/excluded.h"
 #include "sim/run/ageing/aged_cluster.h"
 #include "sim/run/ageing/faults.h"
 #include "sim/run/ageing/feed_retention.h"
@@ -87,20 +88,23 @@ class AgeingRun {
     const std::vector<RowCommit> commits = traffic_.run(burst, faults_.draw_short_fault());
     if (!cluster_.ok() || !settle()) return;
     check_data();
+    if (cluster_.ok()) vacuums_.check(cluster_);
     keys_.after_burst(commits);
     // The simulated response would hold the whole change log at once.
-    if (burst.has_zeros) feed_.skip_to_end();
+    if (burst.has_zeros && excluded("reading a full change log")) feed_.skip_to_end();
     if (cluster_.ok()) feed_.after_burst(commits);
     if (!cluster_.ok()) return;
     growth_.check_database(feed_bytes_before + feed_.bytes());
     store_.check_schedule();
     if (rng_.below(cluster_.sizes.database_bytes) < kRestoredBytesPerBurst) store_.check_restore();
-    if (!feed_.has_expired_changes()) growth_.check_work(traffic_);
+    if (!feed_.has_expired_changes() || !excluded("bounds on the growth of an aged node"))
+      growth_.check_work(traffic_);
     if (cluster_.ok() && rng_.chance(1, 10)) check_stream_expiry(cluster_);
     cluster_.ledger.forget_before(feed_.floor(), cluster_.now() - (2 * kDocumentedRetention));
   }
 
   void check_data() {
+    static_assert(excluded("the hashes of replicas"));
     const node::Node& leader = world().machine(cluster_.leader()).node();
     for (std::size_t i = 0; i < world().size(); ++i) {
       if (i == cluster_.absent) continue;
@@ -110,19 +114,29 @@ class AgeingRun {
                         "{} and the leader have different hashes at index {}",
                         world().machine(i).name(), point.index.value);
     }
-    const auto row = cluster_.query(kTableStateSql);
-    const auto touches = cluster_.query("SELECT n FROM touches");
+    check_tables(cluster_.leader());
+    // The followers take turns, because the query reads the whole table.
+    const std::size_t other = ++data_checks_ % world().size();
+    if (cluster_.ok() && other != cluster_.leader() && other != cluster_.absent)
+      check_tables(other);
+  }
+
+  void check_tables(std::size_t machine) {
+    const auto row = cluster_.query(kTableStateSql, machine);
+    const auto touches = cluster_.query("SELECT n FROM touches", machine);
     if (!row || !touches) return;
+    const std::string& name = world().machine(machine).name();
     const TableState found{row->at(0), row->at(1), row->at(2), row->at(3)};
     const TableState& expected = cluster_.ledger.newest().after;
-    cluster_.expect("acknowledged row lost", found == expected,
-                    "the table has {} rows up to ID {} with the token sum {}, and expected are {} "
-                    "rows up to ID {} with the sum {}",
-                    found.rows, found.last_id, found.token_sum, expected.rows, expected.last_id,
-                    expected.token_sum);
-    cluster_.expect("acknowledged increments lost",
-                    std::cmp_equal(touches->at(0), traffic_.touches()),
-                    "a counter is {} after {} increments", touches->at(0), traffic_.touches());
+    cluster_.expect(
+        "acknowledged row lost", found == expected,
+        "the table of {} has {} rows up to ID {} with the token sum {}, and expected are {} "
+        "rows up to ID {} with the sum {}",
+        name, found.rows, found.last_id, found.token_sum, expected.rows, expected.last_id,
+        expected.token_sum);
+    cluster_.expect(
+        "acknowledged increments lost", std::cmp_equal(touches->at(0), traffic_.touches()),
+        "the counter of {} is {} after {} increments", name, touches->at(0), traffic_.touches());
   }
 
   void idle_until(TimePoint end) {
@@ -143,7 +157,8 @@ class AgeingRun {
     faults_.recover(kNever);
     run_burst(cluster_.profile.draw_burst(rng_));
     if (cluster_.ok()) store_.check_restore();
-    idle_until(cluster_.now() + (2 * kTimerSlack));
+    if (cluster_.ok())
+      check_scrub_repairs(cluster_, [this](Duration span) { idle_until(cluster_.now() + span); });
     for (std::size_t i = 0; i < world().size() && cluster_.ok(); ++i) growth_.kill_and_weigh(i);
   }
 
@@ -155,9 +170,11 @@ class AgeingRun {
   FeedRetentionOracle feed_{cluster_};
   StoreRetentionOracle store_{cluster_};
   GrowthOracle growth_{cluster_};
+  VacuumWitness vacuums_;
   AgedFaults faults_{cluster_, feed_};
   Term term_;
   std::uint64_t leaders_ = 0;
+  std::size_t data_checks_ = 0;
 };
 
 }  // namespace

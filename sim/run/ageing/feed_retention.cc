@@ -9,6 +9,8 @@
 #include <set>
 #include <utility>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -91,6 +93,7 @@ void FeedRetentionOracle::check_webhook() {
 
 // Also checks that nothing was deleted too early since the last call.
 bool FeedRetentionOracle::read_extent() {
+  static_assert(excluded("the system tables of an aged node"));
   const auto row = cluster_.query(
       "SELECT state.entry, oldest.position, newest.position + length(newest.events), oldest.stamp "
       "FROM sqlite_lockstep_changes state, sqlite_lockstep_changes oldest, "
@@ -132,7 +135,7 @@ void FeedRetentionOracle::after_burst(const std::vector<RowCommit>& commits) {
   const LogExtent before = log_;
   check_webhook();
   if (!cluster_.ok() || !read_extent()) return;
-  if (!is_webhook_down) check_deletion(before, commits);
+  if (!is_webhook_down || !excluded("retention during an outage")) check_deletion(before, commits);
   read_feed();
 }
 
@@ -140,6 +143,7 @@ void FeedRetentionOracle::check_deletion(const LogExtent& before,
                                          const std::vector<RowCommit>& commits) {
   std::set<std::uint64_t> entries;
   for (const RowCommit& commit : commits) entries.insert(commit.index);
+  static_assert(excluded("late timers and deletions"));
   const Duration age = burst_began_ - log_.oldest;
   const std::uint64_t deleted = log_.begin - before.begin;
   cluster_.expect("data kept beyond its retention",

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "sim/machine/util/excluded.h"
 #include "sql/util/file_layout.h"
 #include "storage/log/segment.h"
 
@@ -60,8 +61,10 @@ void GrowthOracle::check_database(std::uint64_t feed_bytes) {
   const std::uint64_t rows = static_cast<std::uint64_t>(table.rows) + cluster_.sizes.keys;
   peak_content_bytes_ = std::max(peak_content_bytes_, static_cast<std::uint64_t>(table.bytes) +
                                                           (rows * kRowOverheadBytes) + feed_bytes);
-  const Machine& leader = cluster_.world.machine(cluster_.leader());
-  const std::uint64_t bytes = std::uint64_t{leader.node().status().pages} * sql::kPageBytes;
+  static_assert(excluded("bounds on the growth of an aged node"));
+  const auto pages = cluster_.query("PRAGMA page_count");
+  if (!pages) return;
+  const std::uint64_t bytes = static_cast<std::uint64_t>(pages->at(0)) * sql::kPageBytes;
   cluster_.sizes.database_bytes = std::max(cluster_.sizes.database_bytes, bytes);
   cluster_.expect(
       "unbounded growth", bytes <= (2 * peak_content_bytes_) + kMebibyte,
@@ -110,6 +113,7 @@ void GrowthOracle::check_log(std::size_t machine, const std::vector<std::uint64_
   const node::NodeOptions& limits = cluster_.world.swarm().node;
   const std::string& name = cluster_.world.machine(machine).name();
   const raft::Core& core = cluster_.world.machine(machine).node().core();
+  static_assert(excluded("the state of the Raft core"));
   const std::uint64_t entries = core.last_index() - core.first_index().prev();
   cluster_.sizes.log_entries = std::max(cluster_.sizes.log_entries, entries);
   cluster_.sizes.log_segments =
@@ -160,7 +164,7 @@ void GrowthOracle::kill_and_weigh(std::size_t machine) {
   const std::uint64_t before = allocated_bytes();
   world.crash(machine, {}, std::nullopt);
   const std::uint64_t freed = before - std::min(before, allocated_bytes());
-  if (freed == 0) return;
+  if (freed == 0 && excluded("bounds on the growth of an aged node")) return;
   const node::NodeOptions& limits = world.swarm().node;
   const AgedSizes& sizes = cluster_.sizes;
   const std::uint64_t cache =

@@ -6,6 +6,8 @@
 #include <chrono>
 #include <cstddef>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -24,6 +26,7 @@ void KeyRetentionOracle::after_burst(const std::vector<RowCommit>& commits) {
   if (keys_.empty()) return;
   check_oldest_owed();
   if (!cluster_.ok()) return;
+  static_assert(excluded("the system tables of an aged node"));
   const auto stored = cluster_.query(
       fmt::format("SELECT count(*), sum(entry < {}) FROM sqlite_lockstep_keys", deleted_before_));
   if (!stored) return;
@@ -38,6 +41,7 @@ void KeyRetentionOracle::after_burst(const std::vector<RowCommit>& commits) {
 // Keys are deleted in order. The row of a write queue is renewed in place while it is in the newer
 // half of the keys, and so can hold back those behind it.
 void KeyRetentionOracle::expire_for(const RowCommit& newest) {
+  static_assert(excluded("late timers and deletions"));
   deletions_owed_ += kDeletionsPerKey;
   while (keys_.size() > kDocumentedKeys + 1 &&
          keys_[kDocumentedKeys / 2].commit.acknowledged + kDocumentedRetention < newest.sent) {

@@ -12,6 +12,7 @@
 #include "base/check.h"
 #include "node/recovery/archive_restore.h"
 #include "sim/machine/store/memory_store.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -21,8 +22,9 @@ constexpr Duration kDocumentedPruneInterval = std::chrono::hours(1);
 // The longest pause before a failed upload or listing is repeated.
 constexpr Duration kStoreRetryMax = std::chrono::minutes(5);
 
-// Plain SQLite reads the file in place, because it may have hundreds of megabytes.
-std::optional<TableState> table_in(std::string file) {
+// Plain SQLite reads the file in place, because it may have hundreds of megabytes. Returns
+// `if_absent` for a database without the table, and nothing for a file that SQLite cannot read.
+std::optional<TableState> table_in(std::string file, std::optional<TableState> if_absent = {}) {
   constexpr std::size_t kJournalModeOffset = 18;
   if (file.size() < kJournalModeOffset + 2) return std::nullopt;
   file.replace(kJournalModeOffset, 2, "\1\1");  // A database in memory has no WAL.
@@ -39,6 +41,8 @@ std::optional<TableState> table_in(std::string file) {
              .rows = sqlite3_column_int64(query, 1),
              .token_sum = sqlite3_column_int64(query, 2),
              .bytes = sqlite3_column_int64(query, 3)};
+  else if (std::string_view(sqlite3_errmsg(db)).starts_with("no such table"))
+    table = if_absent;
   sqlite3_finalize(query);
   sqlite3_close(db);
   return table;
@@ -62,6 +66,7 @@ void StoreRetentionOracle::check_schedule() {
 }
 
 void StoreRetentionOracle::check_objects(const std::vector<node::ObjectName>& objects) {
+  static_assert(excluded("the names of an aged archive"));
   const TimePoint now = cluster_.now();
   const WallTime window = cluster_.wall_at(now - kDocumentedRetention);
   const WallTime overdue =
@@ -99,7 +104,8 @@ void StoreRetentionOracle::check_backup() {
   if (backup != cluster_.store.objects().end() && backup_created_ != backup->second.created) {
     backup_created_ = backup->second.created;
     // The first backup may precede the table.
-    const TableState table = table_in(backup->second.bytes).value_or(TableState{});
+    const TableState table =
+        table_in(backup->second.bytes, TableState{}).value_or(TableState{.last_id = -1});
     const RowCommit* commit = cluster_.ledger.find(table.last_id);
     cluster_.expect("good backup lost",
                     table.last_id >= backup_id_ && commit != nullptr && commit->after == table,
@@ -153,6 +159,7 @@ void StoreRetentionOracle::check_restore() {
       "a restore to {} gave index {} with {} rows up to ID {}, which differ from the {} "
       "rows up to ID {} that were committed",
       goal, database.index.value, table.rows, table.last_id, commit.after.rows, commit.id);
+  static_assert(excluded("doubtful restore times"));
   const auto range = database.doubt.value_or(node::TimeDoubt{database.index, database.index});
   const RowCommit& must =
       is_latest ? ledger.newest() : ledger.acknowledged_before(moment - milliseconds(1));

@@ -6,10 +6,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <tuple>
 
-#include "sim/clients/availability/service_oracle.h"
+#include "sim/clients/hrana/codec.h"
+#include "sim/machine/util/excluded.h"
+#include "storage/meta/slots.h"
 
 namespace lockstep::sim {
 namespace {
@@ -26,6 +27,7 @@ void check_scrubs(AgedCluster& cluster, std::size_t machine) {
   const auto least = uptime < first ? 0 : 1 + ((uptime - first) / (interval + kTimerSlack));
   const auto most = 1 + (uptime / interval);
   const Machine& host = cluster.world.machine(machine);
+  static_assert(excluded("the maintenance counters of an aged node"));
   const auto passes = static_cast<std::int64_t>(host.node().status().scrub.passes);
   cluster.expect("maintenance did not run", least <= passes && passes <= most,
                  "{} has scrubbed its files {} times in {} hours, and expected are {} to {}",
@@ -33,19 +35,19 @@ void check_scrubs(AgedCluster& cluster, std::size_t machine) {
 }
 
 // Returns the next baton, or an empty string if the request has failed.
-std::string use_stream(AgedCluster& cluster, const std::string& baton, std::string_view request) {
-  const auto response = cluster.world.ask(
-      cluster.leader(),
-      json_post("/v2/pipeline", fmt::format(R"({{"baton":{},"requests":[{}]}})",
-                                            baton.empty() ? "null" : '"' + baton + '"', request)));
-  constexpr std::string_view kLabel = R"("baton":")";
+std::string use_stream(AgedCluster& cluster, const std::string& baton,
+                       const hrana::Operation& operation) {
+  const hrana::Call call{
+      .endpoint = hrana::Call::Endpoint::v2, .baton = baton, .operations = {operation}};
+  const auto response = cluster.world.ask(cluster.leader(), hrana::encode_call(call));
   if (!cluster.expect("request never answered", response.has_value(),
-                      "a Hrana request got no response") ||
-      response->status != 200 || response->body.contains("\"error\"") ||
-      !response->body.contains(kLabel))
+                      "a Hrana request got no response"))
     return "";
-  const std::size_t begin = response->body.find(kLabel) + kLabel.size();
-  return response->body.substr(begin, response->body.find('"', begin) - begin);
+  const Result<hrana::Reply> reply = hrana::decode_reply(call, *response);
+  if (!cluster.expect("Hrana protocol violated", reply.has_value(), "{}",
+                      reply ? "" : reply.error().text))
+    return "";
+  return reply->status == 200 && reply->first_error() == nullptr ? reply->baton : "";
 }
 
 }  // namespace
@@ -56,6 +58,7 @@ void check_maintenance(AgedCluster& cluster) {
         std::tuple(AgedCluster::optimize, cluster.profile.optimize_interval, "PRAGMA optimize")}) {
     if (interval == Duration{}) continue;
     // Runs move to multiples of the interval, which can add half of it.
+    static_assert(excluded("the maintenance counters of an aged node"));
     const Duration since = cluster.now() - cluster.last_run(statement);
     cluster.expect("maintenance did not run", since <= (interval * 3 / 2) + kTimerSlack,
                    "{} has not run for {} hours, and its interval is {} hours", sql,
@@ -65,27 +68,57 @@ void check_maintenance(AgedCluster& cluster) {
     if (cluster.world.machine(i).running()) check_scrubs(cluster, i);
 }
 
+// A VACUUM increments the schema version.
+void VacuumWitness::check(AgedCluster& cluster) {
+  const auto row = cluster.query("PRAGMA schema_version");
+  if (!row) return;
+  // A VACUUM is reported shortly after its commit.
+  if (read_at_ && cluster.last_run(AgedCluster::vacuum) > *read_at_ + std::chrono::minutes(1))
+    cluster.expect("maintenance did not run", row->at(0) > schema_version_,
+                   "a node has reported a VACUUM, but the schema version is still {}", row->at(0));
+  schema_version_ = row->at(0);
+  read_at_ = cluster.now();
+}
+
+// Only a scrub reads the vote file of a running node.
+void check_scrub_repairs(AgedCluster& cluster, const std::function<void(Duration)>& idle) {
+  World& world = cluster.world;
+  for (std::size_t i = 0; i < world.size(); ++i)
+    world.machine(i).disk().flip_bit("vote", i % 2 * storage::kSlotBytes, 0);
+  const Duration interval = world.swarm().node.scrub_interval;
+  idle(interval + (2 * kTimerSlack));
+  for (std::size_t i = 0; i < world.size() && cluster.ok(); ++i) {
+    const std::string vote = world.machine(i).disk().contents("vote").value_or("");
+    cluster.expect("maintenance did not run",
+                   vote.substr(i % 2 * storage::kSlotBytes).starts_with("LockVote"),
+                   "{} has not repaired a corrupt copy of its vote within {} hours",
+                   world.machine(i).name(), interval / std::chrono::hours(1));
+  }
+}
+
 // Stored SQL exists only in a node's memory. The baton of the other stream holds its whole state.
 void check_stream_expiry(AgedCluster& cluster) {
   constexpr Duration kMargin = std::chrono::minutes(1);
-  constexpr std::string_view kStore = R"({"type":"store_sql","sql_id":1,"sql":"SELECT 1"})";
-  constexpr std::string_view kRunStored = R"({"type":"execute","stmt":{"sql_id":1}})";
-  constexpr std::string_view kRunText = R"({"type":"execute","stmt":{"sql":"SELECT 1"}})";
-  const std::string portable = use_stream(cluster, "", kRunText);
-  std::string baton = use_stream(cluster, "", kStore);
+  const hrana::Statement select{.sql = "SELECT 1"};
+  const hrana::Operation store{
+      .kind = hrana::Operation::Kind::store_sql, .sql_id = 1, .sql = select.sql};
+  const hrana::Operation run_stored{.steps = {{.statement = select, .sql_id = 1}}};
+  const hrana::Operation run_text{.steps = {{.statement = select}}};
+  const std::string portable = use_stream(cluster, "", run_text);
+  std::string baton = use_stream(cluster, "", store);
   if (!cluster.expect("unexpected response", !baton.empty() && !portable.empty(),
                       "a Hrana stream could not be opened"))
     return;
   cluster.idle(kDocumentedStreamIdle - kMargin);
-  baton = use_stream(cluster, baton, kRunStored);
+  baton = use_stream(cluster, baton, run_stored);
   if (!cluster.expect("data deleted before its retention ended", !baton.empty(),
                       "a Hrana stream was closed after 9 idle minutes"))
     return;
   cluster.idle(kDocumentedStreamIdle + kMargin);
-  const bool is_closed = use_stream(cluster, baton, kRunStored).empty();
+  const bool is_closed = use_stream(cluster, baton, run_stored).empty();
   cluster.expect("data kept beyond its retention", is_closed,
                  "a Hrana stream still has its stored SQL after 11 idle minutes");
-  const bool continues = !use_stream(cluster, portable, kRunText).empty();
+  const bool continues = !use_stream(cluster, portable, run_text).empty();
   cluster.expect("data deleted before its retention ended", continues,
                  "a Hrana stream without stored SQL cannot continue after 20 idle minutes");
 }
