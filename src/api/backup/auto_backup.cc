@@ -5,16 +5,15 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
-#include <variant>
 
 #include "api/backup/backup_keys.h"
 #include "api/backup/backup_rivals.h"
+#include "api/backup/backup_spool.h"
 #include "api/backup/node_requests.h"
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/instruments.h"
-#include "sql/result_stream.h"
 #include "wire/command.h"
 
 namespace lockstep::api {
@@ -34,34 +33,6 @@ constexpr Tunable<Duration> kKeySearchAfterRotation{"backup_key_search_after_rot
                                                     seconds(10)};
 // Listings find only the names of this century.
 constexpr WallTime kLastTimestamp{4'102'444'799'000};
-
-// Writes the pieces of a backup (sql/backup/backup.h) to a file, on the reader's thread.
-class SpoolingStream final : public sql::ResultStream {
- public:
-  explicit SpoolingStream(std::shared_ptr<env::ScratchFile> file) : spool(std::move(file)) {}
-
-  void begin() override {
-    spool->clear();
-    written = {};
-  }
-  bool take(const sql::CommandResult& part, bool /*goes_on*/, bool /*may_send*/) override {
-    for (const sql::StatementResult& statement : part.statements) {
-      const auto* rows = std::get_if<sql::Rows>(&statement.outcome);
-      if (rows == nullptr) continue;
-      for (const sql::Cell& cell : rows->cells) {
-        if (written) written = spool->append(std::get<sql::Bytes>(cell).value);
-      }
-    }
-    return written.has_value() && !ended_.has_ended();
-  }
-  void end() override { ended_.end(); }
-
-  const std::shared_ptr<env::ScratchFile> spool;
-  Status written;
-
- private:
-  sql::Demand ended_;
-};
 
 // A check makes at most one copy, and has at most one outcome.
 void check_backup_counts(const BackupCounts& counts, bool is_checking) {
@@ -370,10 +341,9 @@ void AutoBackup::copy() {
   attempt_->plan.label.index = point.index;
   wire::CommandWriter command(wire::CommandKind::backup, !options_.vacuum, false, {});
   command.statement(options_.vacuum ? "vacuum" : "wal");
-  const auto stream = std::make_shared<SpoolingStream>(store_.scratch());
+  const auto stream = std::make_shared<BackupSpool>(store_.scratch());
   const auto copied = [this, stream, point](const Result<node::Answer>& answer) {
-    if (answer) stream->take(answer->result, false, false);
-    Status whole = stream->written ? outcome_of(answer) : stream->written;
+    auto whole = stream->finish(answer);
     if (whole && !is_attempt_current()) whole = fail(Errc::not_leader, "not leader");
     if (!whole) {
       ++counts_.copies_failed;
@@ -382,7 +352,7 @@ void AutoBackup::copy() {
     ++counts_.copies;
     // The copy may include later writes, so its ID must not equal the hash of any state.
     if (node_->newest_hash() != point) attempt_->plan.label.state.id += "+";
-    upload(stream->spool);
+    upload(std::move(*whole));
   };
   node_->read(node::ReadLevel::linearizable, command.take(), seconds(30), attached_->guard(copied),
               {.stream = stream});
