@@ -335,14 +335,13 @@ void AutoBackup::note_difference(const Result<StoredBackup>& found) {
 }
 
 void AutoBackup::copy() {
-  const BackupState before = database_state();
-  const wire::HashPoint point = node_->newest_hash();
-  attempt_->plan.label.state = before;
-  attempt_->plan.label.index = point.index;
+  const LogIndex applied = node_->newest_hash().index;
+  attempt_->plan.label.state = database_state();
+  attempt_->plan.label.index = applied;
   wire::CommandWriter command(wire::CommandKind::backup, !options_.vacuum, false, {});
   command.statement(options_.vacuum ? "vacuum" : "wal");
   const auto stream = std::make_shared<BackupSpool>(store_.scratch());
-  const auto copied = [this, stream, point](const Result<node::Answer>& answer) {
+  const auto copied = [this, stream, applied](const Result<node::Answer>& answer) {
     auto whole = stream->finish(answer);
     if (whole && !is_attempt_current()) whole = fail(Errc::not_leader, "not leader");
     if (!whole) {
@@ -350,8 +349,9 @@ void AutoBackup::copy() {
       return give_up(whole.error());
     }
     ++counts_.copies;
-    // The copy may include later writes, so its ID must not equal the hash of any state.
-    if (node_->newest_hash() != point) attempt_->plan.label.state.id += "+";
+    // The copy may include later writes, so its ID must not equal the hash of any state. Readers
+    // see a commit before the event loop learns that it is applied, so the commit index decides.
+    if (node_->core().commit() > applied) attempt_->plan.label.state.id += "+";
     upload(std::move(*whole));
   };
   node_->read(node::ReadLevel::linearizable, command.take(), seconds(30), attached_->guard(copied),
