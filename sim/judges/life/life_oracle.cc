@@ -22,9 +22,8 @@ constexpr Tunable<Duration> kStopRequestsLimit{"stop_drain_timeout", seconds(1)}
 constexpr Duration kStopArchiveLimit = seconds(11);
 constexpr Tunable<Duration> kStopSnapshotLimit{"stop_snapshot_timeout", seconds(5)};
 constexpr Duration kLateTimers = milliseconds(50);
-// A node looks for the end of its recovery every 100 ms, and for its removal every second.
+// A node looks for the end of its recovery every 100 ms.
 constexpr Duration kRenameDelayMax = milliseconds(100) + kLateTimers;
-constexpr Duration kRemovalStopDelayMax = seconds(1) + kLateTimers;
 constexpr Duration kLifeCheckInterval = milliseconds(250);
 
 std::optional<std::pair<Term, LogIndex>> leadership_over_voters(const Machine& machine) {
@@ -55,9 +54,12 @@ void LifeOracle::report(const Machine& machine, Rule rule, const std::string& te
 
 void LifeOracle::after_step(const Machine& machine) {
   reaping_.after_step(queue_.now(), machine);
-  if (machine.stopping()) return;
-  if (machine.peers_file()) check_recovery(machine, processes_[machine.number()]);
-  if (options_.stop_when_removed) check_removed_node_stops(machine, processes_[machine.number()]);
+  Process& process = processes_[machine.number()];
+  if (std::exchange(process.start, machine.starts()) != machine.starts())
+    process.opened_at = machine.active_time();
+  if (machine.stopping()) return watch_port(machine, process.stop.value());
+  if (machine.peers_file()) check_recovery(machine, process);
+  if (options_.stop_when_removed) check_removed_node_stops(machine, process);
 }
 
 void LifeOracle::logged(Machine& machine, std::string_view module, std::string_view line) {
@@ -92,6 +94,7 @@ void LifeOracle::reopened(const Machine& machine) {
 }
 
 void LifeOracle::check_recovery(const Machine& machine, Process& process) {
+  static_assert(excluded("a node's word on its removal and recovery"));
   if (!machine.node().core().leader() || machine.node().status().recovering)
     return process.recovered_since.reset();
   if (!process.recovered_since) process.recovered_since = machine.active_time();
@@ -110,11 +113,13 @@ void LifeOracle::peers_file_renamed(Machine& machine) {
 
 void LifeOracle::check_removed_node_stops(const Machine& machine, Process& process) {
   const Duration now = machine.active_time();
+  if (!process.was_listed)
+    process.was_listed = machine.node().core().membership().find({machine.name()}) != nullptr;
   if (!process.removed_since && now < process.next_removal_check) return;
   process.next_removal_check = now + kLifeCheckInterval;
   if (!machine.node().status().removed) return process.removed_since.reset();
   if (!process.removed_since) process.removed_since = now;
-  if (now - *process.removed_since > kRemovalStopDelayMax)
+  if (now - *process.removed_since > kMemberCheckPeriod() + kLateTimers)
     report(machine, "removal mishandled",
            "has -raft-remove-shutdown and knows of its removal, but keeps running");
 }
@@ -128,8 +133,11 @@ void LifeOracle::check_stop_for_removal(const Machine& machine) {
   const node::Node& node = machine.node();
   if (!options_.stop_when_removed)
     report(machine, "removal mishandled", "stops after its removal without -raft-remove-shutdown");
-  if (!node.status().removed && node.core().membership().find({machine.name()}) != nullptr)
+  if (node.status().removed && excluded("a node's word on its removal and recovery")) return;
+  if (node.core().membership().find({machine.name()}) != nullptr)
     report(machine, "removal mishandled", "stops as if it had been removed, but is a member");
+  if (!processes_[machine.number()].was_listed)
+    report(machine, "removal mishandled", "stops as if it had been removed, but is still joining");
 }
 
 void LifeOracle::signalled(const Machine& machine, std::function<void()> on_left) {
@@ -139,10 +147,30 @@ void LifeOracle::signalled(const Machine& machine, std::function<void()> on_left
 
 void LifeOracle::stop_began(Machine& machine) {
   Stop stop{.began = machine.clock().now(), .began_active = machine.active_time()};
+  const Process& process = processes_[machine.number()];
+  // A node begins to serve one task after its database has opened.
+  const bool serves = machine.running() && process.start == machine.starts() &&
+                      machine.active_time() - process.opened_at > kLateTimers;
+  if (serves) stop.delay = options_.shutdown_delay;
+  stop.listened_at = stop.began;
   if (options_.step_down) stop.led = leadership_over_voters(machine);
   if (watch_archive) stop.check_archive = watch_archive(machine);
   processes_[machine.number()].stop = std::move(stop);
   watch_duration(machine);
+}
+
+void LifeOracle::watch_port(const Machine& machine, Stop& stop) {
+  if (machine.listening()) {
+    stop.listened_at = machine.clock().now();
+    return;
+  }
+  if (stop.closed_at) return;
+  stop.closed_at = machine.clock().now();
+  if (*stop.closed_at - stop.began < stop.delay)
+    report(machine, "graceful stop cut a request",
+           fmt::format("closed its port {} ms after SIGTERM, but -shutdown-delay is {} ms",
+                       (*stop.closed_at - stop.began) / milliseconds(1),
+                       stop.delay / milliseconds(1)));
 }
 
 void LifeOracle::watch_duration(const Machine& machine) {
@@ -169,13 +197,13 @@ void LifeOracle::check_duration(const Machine& machine) {
 }
 
 void LifeOracle::stop_finished(Machine& machine, const Status& status) {
-  const Process& process = processes_[machine.number()];
-  const Stop& stop = process.stop.value();
+  Process& process = processes_[machine.number()];
+  Stop& stop = process.stop.value();
+  watch_port(machine, stop);
   trace_.count(Sign::stopped);
   StopOutcome& outcome = outcomes_[machine.number()];
   outcome = {.status = status, .queued_writes_lost = machine.write_queue().status().requests};
-  if (machine.running() && !stop.installs_snapshot)
-    outcome.durable = machine.node().status().durable;
+  outcome.owes_snapshot = machine.running() && !stop.installs_snapshot;
   check_duration(machine);
   check_queue(machine, stop);
   check_leadership(machine, stop);
@@ -191,11 +219,12 @@ void LifeOracle::stop_finished(Machine& machine, const Status& status) {
 
 void LifeOracle::check_queue(const Machine& machine, const Stop& stop) {
   const std::uint64_t lost = machine.write_queue().status().requests;
-  const Duration waited = machine.clock().now() - stop.began;
+  const Duration waited = stop.closed_at.value_or(machine.clock().now()) - stop.began - stop.delay;
   violations_.judged("graceful stop lost queued writes");
   if (lost > 0 && waited < kStopQueueLimit())
     report(machine, "graceful stop lost queued writes",
-           fmt::format("exits after {} ms with {} queued writes", waited / milliseconds(1), lost));
+           fmt::format("exits with {} queued writes, for which it has waited at most {} ms", lost,
+                       waited / milliseconds(1)));
   if (lost > stop.losses_logged)
     report(machine, "graceful stop lost queued writes",
            fmt::format("exits with {} queued writes, but has logged the loss of {}", lost,
@@ -204,20 +233,23 @@ void LifeOracle::check_queue(const Machine& machine, const Stop& stop) {
 
 void LifeOracle::check_leadership(const Machine& machine, const Stop& stop) {
   if (!stop.led) return;
-  const Duration waited = machine.clock().now() - stop.began;
+  const Duration waited = stop.closed_at.value_or(machine.clock().now()) - stop.began - stop.delay;
   violations_.judged("graceful stop kept leadership");
   if (leadership_over_voters(machine) == stop.led && waited < kStopTransferLimit())
     report(machine, "graceful stop kept leadership",
-           fmt::format("exits after {} ms, still as the leader of term {}",
+           fmt::format("gives up its transfer within {} ms, and exits as the leader of term {}",
                        waited / milliseconds(1), stop.led->first.value));
 }
 
 void LifeOracle::check_requests(const Machine& machine, const Stop& stop) {
   const Duration until_last_request =
       std::max(machine.last_request_at(), stop.began_active) - stop.began_active;
-  const Duration waited = machine.clock().now() - stop.began - until_last_request;
+  const TimePoint now = machine.clock().now();
+  const Duration waited = now - std::max(stop.began + until_last_request, stop.listened_at);
+  const bool owes_more =
+      stop.delay > Duration::zero() && now - stop.began - stop.delay < kStopTransactionsLimit();
   violations_.judged("graceful stop cut a request");
-  if (machine.requests_in_progress() > 0 && waited < kStopRequestsLimit())
+  if (machine.requests_in_progress() > 0 && (waited < kStopRequestsLimit() || owes_more))
     report(machine, "graceful stop cut a request",
            fmt::format("exits with {} requests in progress, for which it has waited {} ms",
                        machine.requests_in_progress(), waited / milliseconds(1)));

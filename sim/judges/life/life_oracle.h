@@ -30,8 +30,7 @@ class LifeOracle final : public ProcessWatcher {
   struct StopOutcome {
     Status status;
     std::uint64_t queued_writes_lost = 0;
-    // The index of its snapshot. It is absent if the node was closed or was installing a snapshot.
-    std::optional<LogIndex> durable = {};
+    bool owes_snapshot = false;  // The node was open, and was not installing a snapshot.
   };
 
   // The references outlive the oracle.
@@ -72,6 +71,11 @@ class LifeOracle final : public ProcessWatcher {
   struct Stop {
     TimePoint began{};  // On the machine's clock.
     Duration began_active{};
+    // The part of -shutdown-delay that it owes: none if its database was closed at SIGTERM.
+    Duration delay{};
+    // Its port was last seen open, and first seen closed, at these times on its clock.
+    TimePoint listened_at{};
+    std::optional<TimePoint> closed_at = {};
     // The term and the membership in which it led other voters, if it must transfer leadership.
     std::optional<std::pair<Term, LogIndex>> led = {};
     std::uint64_t losses_logged = 0;
@@ -83,6 +87,9 @@ class LifeOracle final : public ProcessWatcher {
     bool is_signalled = false;
     std::function<void()> on_left;
     std::optional<Stop> stop;
+    std::uint64_t start = 0;  // The value of Machine::starts() at its last step.
+    Duration opened_at{};     // The first step with that value.
+    bool was_listed = false;  // Its own log has named it as a member.
     bool must_repair = false;
     std::optional<Duration> recovered_since;
     std::optional<Duration> removed_since;
@@ -102,6 +109,7 @@ class LifeOracle final : public ProcessWatcher {
   void check_recovery(const Machine& machine, Process& process);
   void check_removed_node_stops(const Machine& machine, Process& process);
   void check_stop_for_removal(const Machine& machine);
+  void watch_port(const Machine& machine, Stop& stop);
   void watch_duration(const Machine& machine);
   void check_duration(const Machine& machine);
   void check_queue(const Machine& machine, const Stop& stop);

@@ -2,14 +2,11 @@
 
 #include <fmt/format.h>
 
-#include "base/instruments.h"
-
 namespace lockstep::sim {
 namespace {
 
 constexpr Rule kReadinessWrong{"node readiness is wrong"};
-// The limits of "Readiness" in docs/operations/monitoring.md.
-constexpr Tunable<Duration> kUnreadyAfter{"ready_stall_timeout", seconds(10)};
+// This is a limit of "Readiness" in docs/operations/monitoring.md.
 constexpr Duration kUnreadyNoticedWithin = seconds(2);
 // It covers the interval between two looks, the delay of a message and the drift of a clock.
 constexpr Duration kReadinessSlack = seconds(1);

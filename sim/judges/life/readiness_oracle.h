@@ -9,10 +9,14 @@
 #include <optional>
 #include <vector>
 
+#include "base/instruments.h"
 #include "sim/judges/violation.h"
 #include "sim/machine/machine.h"
 
 namespace lockstep::sim {
+
+// The default is that of "Readiness" in docs/operations/monitoring.md.
+inline constexpr Tunable<Duration> kUnreadyAfter{"ready_stall_timeout", seconds(10)};
 
 class ReadinessOracle {
  public:

@@ -5,11 +5,15 @@
 #include <algorithm>
 #include <string>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 namespace {
 
-// A leader removes one member at a time, and looks for the next once a second.
-constexpr Duration kBetweenRemovalsMax = milliseconds(1'100);
+// A leader removes one member at a time, and finds the next at its next check.
+Duration between_removals_max() {
+  return kMemberCheckPeriod() + milliseconds(100);
+}
 
 }  // namespace
 
@@ -26,16 +30,17 @@ void ReapOracle::after_step(TimePoint now, const Machine& machine) {
   led.term = core.term();
   led.members_index = core.membership_index();
   const Duration active = machine.active_time();
-  const bool is_idle = !led.is_removing && active - led.last_attempt_ended > kBetweenRemovalsMax;
+  const bool is_idle = !led.is_removing && active - led.last_attempt_ended > between_removals_max();
   for (const raft::Member& member : core.membership().members) {
     if (member.id.value == machine.name()) continue;
     TimePoint& heard = led.heard.try_emplace(member.id, machine.clock().now()).first->second;
+    static_assert(excluded("the state of the Raft core"));
     heard = std::max(heard, core.last_contact(member.id).value_or(heard));
     const Duration silence = active - led.silent_since.try_emplace(member.id, active).first->second;
     const Duration timeout = timeout_of(member);
     if (timeout == Duration::zero() || silence < timeout) continue;
     violations_.judged("silent member not reaped");
-    if (is_idle && silence > timeout + kReapDelayMax)
+    if (is_idle && silence > timeout + reap_delay_max())
       violations_.report(
           now, "silent member not reaped",
           fmt::format("{} has had no message from {} for {} ms and is not removing it, although "

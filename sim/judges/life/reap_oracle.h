@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "api/life/life_options.h"
+#include "base/instruments.h"
 #include "sim/judges/violation.h"
 #include "sim/machine/machine.h"
 
@@ -17,6 +18,13 @@ namespace lockstep::sim {
 
 // The documented 5 s, and a margin for late timers.
 inline constexpr Duration kReapDelayMax = milliseconds(5'100);
+// How often a node looks for silent members and for its own removal.
+inline constexpr Tunable<Duration> kMemberCheckPeriod{"member_check_interval", seconds(1)};
+
+// kReapDelayMax in this run. One check notices a silence, and another the end of the timeout.
+inline Duration reap_delay_max() {
+  return kReapDelayMax + 2 * (kMemberCheckPeriod() - kMemberCheckPeriod.production());
+}
 
 class ReapOracle {
  public:

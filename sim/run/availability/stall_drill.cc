@@ -16,11 +16,15 @@ namespace lockstep::sim {
 namespace {
 
 constexpr Duration kStallLookInterval = milliseconds(100);
-constexpr Duration kStallSpan = seconds(14);
 constexpr Duration kStallRecoveryBound = seconds(90);
 // It is less than the 10 s for which a follower would wait for its own replica.
 constexpr Duration kStallReadBound = seconds(8);
 constexpr std::size_t kStallResultBytes = 100;
+
+// It is long enough for the readiness oracle to demand that a stalled follower is unready.
+Duration stall_span() {
+  return kUnreadyAfter() + seconds(4);
+}
 
 api::Request stall_drill_request(std::string target, std::string statements) {
   return {.method = "POST",
@@ -56,13 +60,13 @@ class StallDrill {
   void stall_all() {
     for (std::size_t i = 0; i < world_.size(); ++i) world_.machine(i).hold_applier(true);
     world_.clients().send(*world_.leader(), next_write(), seconds(1), [](const Exchange&) {});
-    watch(kStallSpan);
+    watch(stall_span());
     for (std::size_t i = 0; i < world_.size(); ++i) world_.machine(i).hold_applier(false);
   }
 
   void fill_disk(std::size_t follower) {
     world_.set_full(follower, true);
-    read_for(follower, kStallSpan);
+    read_for(follower, stall_span());
     world_.set_full(follower, false);
   }
 
@@ -71,11 +75,11 @@ class StallDrill {
     machine.hold_applier(true);
     if (rng_.chance(1, 4)) {
       // The worker finishes one job, so the 10 s begin again.
-      read_for(follower, seconds(6));
+      read_for(follower, kUnreadyAfter() * 3 / 5);
       machine.hold_applier(false);
       machine.hold_applier(true);
     }
-    read_for(follower, kStallSpan);
+    read_for(follower, stall_span());
     const std::size_t successor = rng_.chance(2, 3) ? follower : rng_.below(world_.size());
     if (const auto leader = world_.leader())
       world_.machine(*leader).as_step([to = world_.machine(successor).name()](node::Node& node) {
@@ -114,7 +118,9 @@ class StallDrill {
     if (world_.violations().any()) return;
     if (has_succeeded(read)) return judge_value(machine, read.results.front());
     // A result that fills a chunk cannot be forwarded, and some seeds scale the chunks down.
-    if (world_.swarm().answer_piece_bytes < kStallResultBytes) return;
+    if (world_.swarm().answer_piece_bytes < kStallResultBytes &&
+        excluded("streamed results on a stalled follower"))
+      return;
     if (world_.leader() != leader || world_.machine(*leader).node().core().term() != term ||
         !machine.running() || machine.starts() != start)
       return;
@@ -191,13 +197,8 @@ class StallDrill {
 }  // namespace
 
 void run_stall_drill(World& world) {
-  const Swarm& swarm = world.swarm();
-  // The checks of the archive, the backups and the change feed are complete by now.
-  if (!swarm.any_fault() || swarm.archives || swarm.backups || swarm.changes.enabled) return;
   // With two voters, the leader could commit nothing beside a full disk.
-  if (swarm.nodes < 3) return;
-  for (std::size_t i = 0; i < world.size(); ++i)
-    if (world.is_lost(i) || world.machine(i).peers_file()) return;
+  if (!admits_drills(world) || world.swarm().nodes < 3) return;
   Rng rng = world.rng().derive("stall drill");
   if (rng.chance(1, 2)) StallDrill(world, rng).run();
 }

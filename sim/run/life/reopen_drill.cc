@@ -11,6 +11,7 @@
 
 #include "sim/machine/util/excluded.h"
 #include "sim/run/life/damage_drill.h"
+#include "sim/run/life/drill.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -126,14 +127,11 @@ class ReopenDrill {
 
 void run_reopen_drill(World& world) {
   const Swarm& swarm = world.swarm();
-  // The checks of the archive, the backups and the change feed are complete by now.
-  if (!swarm.any_fault() || swarm.archives || swarm.backups || swarm.changes.enabled) return;
+  if (!admits_drills(world)) return;
   if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters")) return;
   if (swarm.draws(Fault::bit_rot) && excluded("corruption of a majority")) return;
   const bool reaps = swarm.life.reap.voters + swarm.life.reap.read_replicas > Duration::zero();
   if (reaps && excluded("removals that leave half of the voters damaged")) return;
-  for (std::size_t i = 0; i < world.size(); ++i)
-    if (world.is_lost(i) || world.machine(i).peers_file()) return;
   // This drill comes first, because it leaves no undetected damage behind.
   if (Rng rng = world.rng().derive("damage drill"); rng.chance(2, 3)) {
     const LastBatchDamage damage = draw_last_batch_damage(world, rng);

@@ -169,18 +169,24 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     return await_exits(machines, stops);
   }
 
-  bool check_stop(std::size_t number, LogIndex applied) {
+  bool check_queue(std::size_t number) {
     if (world_.violations().any() || is_disturbed()) return false;
-    const std::string& name = world_.machine(number).name();
-    const LifeOracle::StopOutcome& outcome = world_.life_oracle().last_stop(number);
-    const LogIndex durable = outcome.durable.value_or(applied);
-    return expect("graceful stop lost queued writes", outcome.queued_writes_lost == 0,
-                  fmt::format("{} lost {} queued writes in a healthy cluster", name,
-                              outcome.queued_writes_lost)) &&
-           expect("snapshot not taken", durable >= applied,
-                  fmt::format("{} had applied index {} at SIGTERM, but exited with a snapshot of "
-                              "index {}",
-                              name, applied.value, durable.value));
+    const std::uint64_t lost = world_.life_oracle().last_stop(number).queued_writes_lost;
+    return expect("graceful stop lost queued writes", lost == 0,
+                  fmt::format("{} lost {} queued writes in a healthy cluster",
+                              world_.machine(number).name(), lost));
+  }
+
+  // The snapshot of the stop must be on the disk, so the machine loses power before it starts.
+  bool start_from_snapshot(std::size_t number, LogIndex applied) {
+    const Machine& machine = world_.machine(number);
+    world_.crash(number, {.power = true, .loss = Loss::all}, std::nullopt);
+    world_.start_machine(number);
+    if (!machine.running() || !world_.life_oracle().last_stop(number).owes_snapshot) return true;
+    const LogIndex opened = machine.node().applied();
+    return expect("snapshot not taken", opened >= applied,
+                  fmt::format("{} had applied index {} at SIGTERM, but starts again at index {}",
+                              machine.name(), applied.value, opened.value));
   }
 
   bool await_responses() {
@@ -207,9 +213,8 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
                             world_.leader() ? fmt::format(" for {} ms", gap / milliseconds(1))
                                             : std::string())))
       return false;
-    if (!check_stop(number, applied) || !await_responses()) return false;
-    world_.start_machine(number);
-    return converge();
+    return check_queue(number) && await_responses() && start_from_snapshot(number, applied) &&
+           converge();
   }
 
   bool restart_all() {
@@ -225,9 +230,9 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
       // life oracle still requires that node to wait for its queue, and to log what remains.
       const bool has_reopened = world_.machine(each).starts() != starts[each] &&
                                 excluded("a node that reopens while all nodes stop");
-      if (!has_reopened && !check_stop(each, settled_index_)) return false;
+      if (!has_reopened && !check_queue(each)) return false;
+      if (!start_from_snapshot(each, has_reopened ? LogIndex{} : settled_index_)) return false;
     }
-    for (const std::size_t each : all) world_.start_machine(each);
     return converge();
   }
 
@@ -238,7 +243,9 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
                      check::Level::none),
         kDrillWaitBound);
     // The finale has shown that reads work. This one may be refused while the read queue is full.
-    if (!response || response->status != 200 || response->body.contains("\"error\"")) return false;
+    const bool has_failed =
+        !response || response->status != 200 || response->body.contains("\"error\"");
+    if (has_failed && excluded("drills whose last read fails")) return false;
     std::set<std::int64_t> found;
     for (const auto& row : rows_of(response->body)) found.insert(to_integer(row.at(0)).value_or(0));
     return std::ranges::all_of(
@@ -277,7 +284,7 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     const Machine& led_by = world_.machine(leader);
     const NodeId id{world_.machine(number).name()};
     const Term term = led_by.node().core().term();
-    const Duration deadline = led_by.active_time() + timeout + kReapDelayMax + kDrillStepBound;
+    const Duration deadline = led_by.active_time() + timeout + reap_delay_max() + kDrillStepBound;
     world_.crash(number, {}, std::nullopt);
     // A new leader would begin to count again.
     const auto is_over = [&] {

@@ -34,7 +34,7 @@
 // The rest of the life cycle.
 {"reopen_full_disk_pause", milliseconds(50), seconds(2)},
 {"recovery_poll_interval", milliseconds(10), milliseconds(100)},
-{"member_check_interval", milliseconds(100), seconds(1)},
+{"member_check_interval", milliseconds(150), seconds(4)},
 
 // Requests.
 {"forward_attempts", 1, 8},

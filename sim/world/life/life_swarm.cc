@@ -18,6 +18,8 @@ void draw_life(Rng rng, Swarm& swarm) {
   life.step_down = !rng.chance(1, swarm.archives ? 2 : 8);
   const bool drills = rng.chance(1, swarm.archives || swarm.draws(Fault::change_member) ? 2 : 6);
   swarm.stop_drill = drills && swarm.draws(Fault::stop) && swarm.lanes.pauses_per_1k == 0;
+  if (Rng delay = rng.derive("shutdown delay"); delay.chance(1, 4))
+    life.shutdown_delay = milliseconds(delay.between(50, 2'000));
   if (!swarm.draws(Fault::change_member)) return;
   life.stop_when_removed = rng.chance(1, 3);
   // Reaping and the stop drill remove any node.

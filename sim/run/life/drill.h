@@ -1,0 +1,56 @@
+// Drill has what the drills of a healthy cluster share: waits, requests, and the rule that a drill
+// ends without a verdict if a node finds corruption that was injected earlier.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "base/rng.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+// Whether a drill may add tables and restart nodes after the checks of the workloads.
+[[nodiscard]] bool admits_drills(const World& world);
+
+// A function that returns false ends the drill: a promise is broken, or the cluster is not healthy.
+class Drill {
+ protected:
+  Drill(World& world, const char* name);
+
+  bool expect(Rule rule, bool holds, const std::string& otherwise);
+  bool converge();
+  // Waits until the faults of the run have worn off, and until a restarted node knows its place.
+  bool settle();
+  // Starts the machines that are off, and waits until the cluster has converged.
+  bool restore();
+  // Executes one statement, which must be idempotent, on the leader.
+  bool execute(const std::string& sql);
+  // Sends SIGTERM, and waits until the process has received it.
+  bool begin_stop(std::size_t number, bool leave_cluster);
+  bool await_exit(std::size_t number);
+  // Cuts a follower off, and compacts the other logs beyond its own. The caller heals the network.
+  bool leave_behind(std::size_t follower);
+
+  // Preconditions: the cluster has converged, and there is such a machine.
+  [[nodiscard]] std::size_t leader() const { return world_.leader().value(); }
+  [[nodiscard]] std::size_t draw_follower();
+  [[nodiscard]] const std::string& name_of(std::size_t number) const {
+    return world_.machine(number).name();
+  }
+  [[nodiscard]] bool reaps() const;
+
+  World& world_;
+  const Swarm& swarm_;
+  Rng rng_;
+
+ private:
+  [[nodiscard]] bool is_disturbed() const;
+
+  const char* name_;
+  const std::uint64_t repairs_;
+};
+
+}  // namespace lockstep::sim
