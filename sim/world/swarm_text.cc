@@ -119,6 +119,9 @@ std::string describe(const Swarm& swarm) {
   if (reap.voters + reap.read_replicas > Duration::zero())
     faults += fmt::format(", reaping after {} ms (read replicas {} ms)", ms(reap.voters),
                           ms(reap.read_replicas));
+  if (swarm.life.shutdown_delay > Duration::zero())
+    faults += fmt::format("{}shutdown delay {} ms", faults.empty() ? "none; " : ", ",
+                          ms(swarm.life.shutdown_delay));
   if (swarm.scarcity) faults += ", memory pressure and slow clients";
   if (swarm.changes.failures_per_100 > 0) faults += ", webhook failures";
   if (swarm.aimed_faults_max > 0)

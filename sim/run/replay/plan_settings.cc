@@ -120,7 +120,7 @@ class Settings {
     time("reap/reap_replica_timeout", s.life.reap.read_replicas);
     flag("stop_when_removed", s.life.stop_when_removed);
     flag("stop_transfers_leadership", s.life.step_down);
-    time("availability/shutdown_delay", s.life.shutdown_delay);
+    time("shutdown_delay", s.life.shutdown_delay);
     flag("stop_drill", s.stop_drill);
     flag("check_reopening", s.reopens);
     flag("check_power_loss", s.tries_power_losses);
@@ -376,8 +376,9 @@ std::vector<std::string_view> resettable_groups(const Plan& plan) {
   // The seed generator relies on the first group of each pair whenever it uses the second.
   constexpr std::pair<std::string_view, std::string_view> kNeededBy[] = {
       {"snapshot_chunk_bytes", "bandwidth"}, {"election", "bandwidth"},
-      {"long_read_workers", "availability"}, {"entries", "ballast_bytes"},
-      {"preemption", "memory_pressure"},     {"results", "memory_pressure"}};
+      {"long_read_workers", "availability"}, {"shutdown_delay", "availability"},
+      {"entries", "ballast_bytes"},          {"preemption", "memory_pressure"},
+      {"results", "memory_pressure"}};
   const bool loses_disks = plan.find(Verb::lose_disk) != nullptr;
   std::vector<std::string_view> groups;
   // Without its line, a setting would take the value of the base seed and not the default.
