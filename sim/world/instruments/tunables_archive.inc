@@ -14,7 +14,8 @@
 {"archive_searches_before_gap", 3, 6},
 {"archive_search_pause", milliseconds(20), seconds(1)},
 {"archive_listing_timeout", milliseconds(100), seconds(5)},
-{"archive_peer_upload_timeout", milliseconds(500), seconds(12)},
+// Another node needs two searches, and the pause after a failure, before it uploads.
+{"archive_peer_upload_timeout", seconds(7), seconds(12)},
 {"archive_quick_searches", 1, 8},
 {"archive_quick_search_pause", milliseconds(100), seconds(2)},
 {"archive_search_periods", 2, 15},
@@ -93,3 +94,9 @@
 {"change_log_slack_divisor", 4, 64},
 {"change_log_slack_bytes", 200, 16'000},
 {"change_log_quota_divisor", 8, 64},
+
+// Restores from the archive.
+{"restore_buffered_transaction_bytes", 1'000, 64'000},
+
+// The key file.
+{"key_file_read_interval", milliseconds(100), seconds(1)},

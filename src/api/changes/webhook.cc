@@ -220,7 +220,7 @@ void WebhookSender::send_batch() {
   batch.groups = groups.size();
   if (LOCKSTEP_BUG(webhook_mark_early)) accept(batch.through);
   work_then(
-      context_, batch.bytes > kLongBody,
+      context_, batch.bytes > kOffloadBytes(),
       [start = body_start(), taken = std::make_shared<std::vector<Group>>(std::move(groups))] {
         return std::make_shared<const std::string>(body_of(start, std::move(*taken)));
       },

@@ -7,11 +7,12 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr Duration kKeyFileReadInterval = seconds(1);
+constexpr Tunable<Duration> kKeyFileReadInterval{"key_file_read_interval", seconds(1)};
 
 }  // namespace
 
@@ -45,7 +46,7 @@ void KeyWatch::tick(TimePoint now) {
   if (is_reading_ || now < due_ || (file_ && !is_encrypted())) return;
   if (file_ && LOCKSTEP_BUG(key_rotation_unnoticed)) return;
   is_reading_ = true;
-  due_ = now + kKeyFileReadInterval;
+  due_ = now + kKeyFileReadInterval();
   env::run_on(
       workers_, [](env::ObjectStore& store) { return store.key_ids(); },
       life_.guard([this](Result<env::KeyIds> found) {

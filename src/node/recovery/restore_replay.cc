@@ -8,12 +8,14 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "sql/checksum/page_hash.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::uint64_t kBufferedRunBytesMax = 4U << 20U;
+constexpr Tunable<std::uint64_t> kBufferedRunBytesMax{"restore_buffered_transaction_bytes",
+                                                      4U << 20U};
 
 std::uint64_t offset_of(std::uint32_t page) {
   return std::uint64_t{page - 1} * wire::kPageSize;
@@ -84,7 +86,7 @@ Status Replay::apply_entry(const ArchivedEntry& entry) {
       run_->transaction.pages.push_back(change.page);
   if (decoded.header.commits) return commit(decoded);
   run_->bytes += entry.pages.size();
-  if (run_->bytes <= kBufferedRunBytesMax)
+  if (run_->bytes <= kBufferedRunBytesMax())
     run_->entries.push_back(entry.pages);
   else
     run_->entries.clear();
@@ -106,9 +108,9 @@ Status Replay::commit(const wire::PageEntry& last) {
 
 Status Replay::patch_earlier_entries() {
   // The entries come either from memory or from the archive, and none is applied twice.
-  CHECK(run_->entries.empty() || run_->bytes <= kBufferedRunBytesMax);
+  CHECK(run_->entries.empty() || run_->bytes <= kBufferedRunBytesMax());
   for (const Blob& entry : run_->entries) TRY(patch(entry));
-  if (run_->bytes <= kBufferedRunBytesMax) return {};
+  if (run_->bytes <= kBufferedRunBytesMax()) return {};
   const LogIndex first = run_->transaction.first;
   LogCursor again(history_, reader_, first.prev(), at_.index.prev());
   for (LogIndex index = first; index < at_.index; index = index.next()) {
