@@ -15,10 +15,15 @@ namespace {
 // Real stores use larger pages and pieces. Small ones let small runs reach their ends.
 constexpr std::size_t kKeysPerPage = 50;
 constexpr std::size_t kDownloadPieceBytes = std::size_t{32} << 10U;
+constexpr std::uint64_t kFullScratchBytesMax = 100'000;
 
 class MemoryScratchFile final : public env::ScratchFile {
  public:
+  explicit MemoryScratchFile(std::uint64_t capacity) : capacity_(capacity) {}
+
   Status append(std::string_view bytes) override {
+    if (bytes_.size() + bytes.size() > capacity_)
+      return fail(Errc::no_space, "the disk has no room for the temporary file");
     bytes_ += bytes;
     return {};
   }
@@ -29,6 +34,7 @@ class MemoryScratchFile final : public env::ScratchFile {
   [[nodiscard]] std::uint64_t size() const override { return bytes_.size(); }
 
  private:
+  const std::uint64_t capacity_;
   std::string bytes_;
 };
 
@@ -123,7 +129,9 @@ class SimStore::Connection final : public env::ObjectStore {
 
   // `execute` owns its input, because a failed request may take effect after its job has ended.
   Status request(std::function<Status()> execute) {
-    TRY(wait(store_.draw_latency()));
+    if (!has_ended()) store_.trace_.reach(Moment::store_request, machine_);
+    TRY(wait(
+        std::max(store_.draw_latency(), store_.delayed_until_[machine_] - store_.queue_.now())));
     ++store_.requests_;
     const bool fails = store_.draw_failure();
     store_.trace_.add("store request", machine_, fails);
@@ -198,7 +206,10 @@ class SimStore::Workers final : public env::StoreWorkers {
         jobs_, [](const Running& each) { return !each.connection.has_ended(); }));
   }
   std::shared_ptr<env::ScratchFile> scratch() override {
-    return std::make_shared<MemoryScratchFile>();
+    const bool is_full =
+        store_.faulty_ && store_.rng_.chance(store_.options_.failures_per_100, 100);
+    return std::make_shared<MemoryScratchFile>(is_full ? store_.rng_.below(kFullScratchBytesMax)
+                                                       : UINT64_MAX);
   }
   [[nodiscard]] std::string describe(const std::string& key) const override {
     return describe_simulated_key(key);
@@ -304,6 +315,7 @@ void SimStore::change(std::size_t machine, const std::string& key, const Object*
     objects_[key] = *next;
   else
     objects_.erase(key);
+  trace_.reach(Moment::store_write, machine);
 }
 
 }  // namespace lockstep::sim

@@ -1,7 +1,7 @@
 // SimStore is a simulated bucket, which the machines of a run share. While it is faulty, requests
 // fail in outages and singly, a failed request may take effect at once or later, and listings lack
-// recent objects or arbitrary ones. Transfers take time in proportion to their size. A run deletes
-// or corrupts objects through objects().
+// recent objects or arbitrary ones. Some temporary files then run out of space too. Transfers take
+// time in proportion to their size. A run deletes or corrupts objects through objects().
 #pragma once
 
 #include <cstddef>
@@ -62,6 +62,8 @@ class SimStore {
   void set_faulty(bool faulty) { faulty_ = faulty; }
   // All requests fail until then, while the store is faulty.
   void fail_until(TimePoint end) { outage_until_ = end; }
+  // The requests that `machine` makes from now on reach the store no earlier than `end`.
+  void delay_until(std::size_t machine, TimePoint end) { delayed_until_[machine] = end; }
   [[nodiscard]] Options& options() { return options_; }
   [[nodiscard]] Objects& objects() { return objects_; }
   [[nodiscard]] const Objects& objects() const { return objects_; }
@@ -87,6 +89,7 @@ class SimStore {
   Observer observer_;
   bool faulty_ = true;
   TimePoint outage_until_;
+  std::map<std::size_t, TimePoint> delayed_until_;
   TimePoint last_fault_;
   std::uint64_t requests_ = 0;
   std::uint64_t uploaded_bytes_ = 0;
