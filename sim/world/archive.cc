@@ -143,7 +143,9 @@ struct SimArchive::Bucket {
 
   // Precondition: the archive has all that the leader has applied.
   void restore_new_cluster(std::size_t leader) {
-    if (!world.swarm().archives || is_damaged || !rng.chance(1, 2)) return;
+    if (!world.swarm().archives || (is_damaged && excluded("damaged archives")) ||
+        !rng.chance(1, 2))
+      return;
     const Machine& machine = world.machine(leader);
     const LogIndex archived = machine.node().applied();
     ArchivedCluster original{.prefix = kArchivePrefix,
@@ -159,6 +161,7 @@ struct SimArchive::Bucket {
                                              .headers = {{"content-type", "text/plain"}},
                                              .body = original.query});
     // A late request may have changed the state meanwhile.
+    static_assert(excluded("drills whose own requests fail"));
     if (!response || response->status != 200 || response->body.contains("\"error\"") ||
         !machine.running() || machine.node().applied() != archived)
       return;
@@ -272,6 +275,7 @@ void SimArchive::damage(const std::string& key, bool deletes) {
   bucket_->writers.damaged(key.substr(std::string_view(kArchivePrefix).size()));
   std::string& bytes = bucket_->store.objects().at(key).bytes;
   // The header is spared, because a changed version is a newer format and not damage.
+  static_assert(excluded("damage to the version of an archive object"));
   constexpr std::size_t kHeaderBytes = 12;
   bytes[bucket_->rng.between(kHeaderBytes, bytes.size() - 1)] ^= 1;
   if (deletes) bucket_->store.objects().erase(key);

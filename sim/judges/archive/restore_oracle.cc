@@ -140,6 +140,7 @@ void RestoreOracle::check(TimePoint now, const Objects& objects) {
   check_restore(now, own, whole, draw_point(whole, true));
   if (rng_.chance(1, 25)) check_inspection(violations_, now, own, Rng(rng_.next()));
 
+  if (rng_.chance(1, 10)) check_wrong_page(now, own, whole);
   std::deque<std::string> corrupted;
   for (std::uint64_t count = rng_.between(1, 3); count > 0 && own.size() > 1; --count) {
     const auto victim = draw_element(rng_, own);
@@ -152,6 +153,23 @@ void RestoreOracle::check(TimePoint now, const Objects& objects) {
     victim->second = bytes;
   }
   check_restore(now, own, read_content(history, own), draw_point(whole, rng_.chance(1, 2)));
+}
+
+// This stands for a page that was damaged in the leader's memory.
+void RestoreOracle::check_wrong_page(TimePoint now, Objects objects, Content content) {
+  std::vector<std::string> parts;
+  for (const auto& [name, bytes] : objects)
+    if (name.contains("/part-")) parts.push_back(name);
+  if (parts.empty()) return;
+  const std::string& name = parts.back();
+  auto pages = node::decode_object(name, objects.at(name));
+  if (!pages || pages->empty()) return;
+  (*pages)[rng_.below(pages->size())] ^= 1;
+  const std::string bytes = node::encode_object(name, *pages);
+  objects[name] = bytes;
+  // No base is known to be intact now, so the restore may fail.
+  content.bases.clear();
+  check_restore(now, objects, content, {.index = content.entries.rbegin()->first});
 }
 
 void RestoreOracle::check_restore(TimePoint now, const Objects& objects, const Content& content,

@@ -4,7 +4,8 @@
 // that includes the right one. An entry that its own leader archived has one true time, on that
 // leader's clock. For any other entry, the reading of any machine's clock counts as true.
 //
-// With some objects hidden or corrupted, a restore must still succeed if the rest suffice.
+// With some objects hidden or corrupted, a restore must still succeed if the rest suffice. A
+// wrong page in an object with a valid checksum must never reach the restored file.
 #pragma once
 
 #include <cstddef>
@@ -73,6 +74,7 @@ class RestoreOracle {
   node::RestorePoint draw_point(const Content& content, bool is_time);
   void check_restore(TimePoint now, const Objects& objects, const Content& content,
                      const node::RestorePoint& point);
+  void check_wrong_page(TimePoint now, Objects objects, Content content);
   // Returns what is wrong, or "".
   [[nodiscard]] std::string check_time(const Content& content, WallTime time,
                                        const node::RestoredDatabase& restored) const;

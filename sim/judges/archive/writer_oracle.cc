@@ -54,12 +54,20 @@ void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
   }
   writer.has_had_room = writer.has_had_room && has_room;
   const bool is_new = !status.history.empty() && histories_.insert(status.history).second;
-  if (!is_new && first == writer.first_index && applied == writer.applied) return;
+  const bool has_advanced = std::exchange(writer.archived, status.archived) < status.archived;
+  if (!is_new && !has_advanced && first == writer.first_index && applied == writer.applied) return;
   Cluster& cluster = clusters_[cluster_of_machine(machine)];
   note_commits(cluster, machine, std::exchange(writer.applied, applied), all);
   if (is_new) {
     check_new_history(now, cluster, machine);
     cluster.begun = std::max(cluster.begun, status.archived);
+  }
+  if (has_advanced && status.history.starts_with(cluster_of_machine(machine))) {
+    violations_.judged("archive is described wrongly");
+    if (status.archived > std::max(cluster.stored, cluster.begun))
+      violations_.report(now, "archive is described wrongly",
+                         fmt::format("{} reports index {} as archived, but the archive ends at {}",
+                                     machine.name(), status.archived.value, cluster.stored.value));
   }
   if (std::exchange(writer.first_index, first) == first || !cluster.first_upload) return;
   if (!writer.has_had_room && excluded("archive gaps on a full disk")) return;
@@ -121,10 +129,30 @@ void ArchiveWriterOracle::uploaded(TimePoint now, const Machine& machine,
   // A late request can write a damaged object again.
   damage_cutoffs_.erase(to_string(name));
   if (name.kind == node::ObjectKind::part) cluster.parts.push_back(name);
-  if (name.kind == node::ObjectKind::log) check_times(now, cluster, machine, name, bytes);
+  if (name.kind == node::ObjectKind::log) {
+    LogIndex& end = cluster.log_ends[name.history];
+    end = std::max(end, name.last);
+    check_times(now, cluster, machine, name, bytes);
+  }
+  if (name.kind == node::ObjectKind::base) check_order(now, cluster, name);
   if (name.kind == node::ObjectKind::start) check_base_is_due(now, cluster, machine, name);
   if (name.kind == node::ObjectKind::base)
     cluster.bases.push_back({name, machine.number(), machine.starts(), term_of_machine(machine)});
+}
+
+// Objects count even if they have been deleted since. A base that no write overlaps needs no log.
+void ArchiveWriterOracle::check_order(TimePoint now, const Cluster& cluster,
+                                      const node::ObjectName& base) {
+  std::set<std::uint64_t> parts;
+  for (const node::ObjectName& part : cluster.parts)
+    if (part.writer == base.writer && part.last <= base.last) parts.insert(part.part);
+  const auto log = cluster.log_ends.find(base.history);
+  const LogIndex end = log == cluster.log_ends.end() ? LogIndex{} : log->second;
+  violations_.judged("archive has a gap");
+  if (parts.size() < base.part || (base.first < base.last && end < base.last))
+    violations_.report(now, "archive has a gap",
+                       fmt::format("{} was stored after {} of its parts and the log up to index {}",
+                                   to_string(base), parts.size(), end.value));
 }
 
 void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, const Machine& machine,

@@ -3,6 +3,8 @@
 // - A leader starts no history while it could continue one, and a drain uploads its tail.
 // - An object is deleted only if a later base of its cluster is older than the retention period,
 //   and was intact when it reached that age.
+// - A base is stored after its parts and the log that it needs.
+// - The status reports no index as archived that no object has.
 // - The bounds on the time of each entry contain the moment of its commit.
 // - A leader starts no base before one is due, unless an object was damaged.
 #pragma once
@@ -63,9 +65,10 @@ class ArchiveWriterOracle {
   };
   struct Cluster {
     std::optional<TimePoint> first_upload;
-    LogIndex stored;                  // The furthest state in any object.
-    LogIndex begun;                   // Where the last history began.
-    std::map<std::string, End> ends;  // By history.
+    LogIndex stored;                           // The furthest state in any object.
+    LogIndex begun;                            // Where the last history began.
+    std::map<std::string, End> ends;           // By history.
+    std::map<std::string, LogIndex> log_ends;  // By history.
     std::vector<Base> bases;
     std::vector<node::ObjectName> parts;
     std::map<LogIndex, Commit> commits;
@@ -74,6 +77,7 @@ class ArchiveWriterOracle {
     std::uint64_t process = 0;
     LogIndex first_index;
     LogIndex applied;
+    LogIndex archived;         // In its status.
     bool has_had_room = true;  // In this process.
     WallTime latest_wall;
     std::optional<std::int64_t> wall_offset_ms;
@@ -84,6 +88,7 @@ class ArchiveWriterOracle {
   void note_commits(Cluster& cluster, const Machine& machine, LogIndex after,
                     std::span<const Machine* const> all);
   void check_new_history(TimePoint now, const Cluster& cluster, const Machine& machine);
+  void check_order(TimePoint now, const Cluster& cluster, const node::ObjectName& base);
   void check_times(TimePoint now, const Cluster& cluster, const Machine& machine,
                    const node::ObjectName& name, const std::string& bytes);
   void check_base_is_due(TimePoint now, const Cluster& cluster, const Machine& machine,
