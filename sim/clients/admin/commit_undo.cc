@@ -194,6 +194,7 @@ class UndoDrill {
     const auto contents = [this](SqliteFile& file) {
       Contents all = file.contents(Fidelity::dump, {prefix_ + "customers", prefix_ + "orders",
                                                     prefix_ + "audit", prefix_ + "found"});
+      static_assert(excluded("AUTOINCREMENT counters after the undo of a commit"));
       all.erase("AUTOINCREMENT counter of " + prefix_ + "customers");
       return all;
     };
@@ -226,7 +227,8 @@ class UndoDrill {
   // Runs `sql` as one transaction among this many payments, and returns the index of its commit.
   std::optional<LogIndex> write(std::string_view sql, unsigned payments) {
     const auto exchange = send_among_payments(execution_of(sql), payments);
-    if (!exchange || !has_succeeded(*exchange)) return std::nullopt;
+    if ((!exchange || !has_succeeded(*exchange)) && excluded("drills whose own requests fail"))
+      return std::nullopt;
     return LogIndex{read_answer(*exchange).raft_index.value()};
   }
 
@@ -337,7 +339,9 @@ class UndoDrill {
         const bool runs_sql = wire::load_form(command) ||
                               command.kind == wire::CommandKind::execute ||
                               command.kind == wire::CommandKind::request;
-        if (runs_sql && !write.command.contains(kDrillKey)) return true;
+        if (runs_sql && !write.command.contains(kDrillKey) &&
+            excluded("late writes during an import or an undo"))
+          return true;
       }
     }
     return false;

@@ -72,7 +72,8 @@ LoadOutcome outcome_of_load(const Exchange& exchange, bool is_boot) {
       !response.body.contains("\"error\""))
     return LoadOutcome::loaded;
   for (const char* const limit : {"disk is full", "execute timeout", "(-write-timeout)"})
-    if (response.body.contains(limit) && !response.body.contains("may or may not"))
+    if (response.body.contains(limit) && !response.body.contains("may or may not") &&
+        excluded("loads that hit a resource limit"))
       return LoadOutcome::not_loaded;
   if (response.status == 400 || response.status == 500 || answer.outcome == check::Outcome::ok)
     return LoadOutcome::invalid;
@@ -178,7 +179,8 @@ class Importer {
       return report("invalid restore acknowledged", told + " must be refused");
     if (outcome == LoadOutcome::invalid && import.expected)
       return report(import.rule, told + " was refused, but plain SQLite accepts it");
-    if (outcome == LoadOutcome::unknown && import.expected) return false;
+    if (outcome == LoadOutcome::unknown && import.expected)
+      return check_atomic(import, committed_before, key, told);
     const Contents expected =
         is_loaded_ ? std::move(*import.expected) : SqliteFile(current_).contents(import.fidelity);
     if (!read_current()) return false;
@@ -194,6 +196,18 @@ class Importer {
     if (integrity.empty() || integrity[0][0] != "ok")
       return report(import.rule, fmt::format("after {}, the database fails integrity_check", told));
     return check_backup(committed_before, key);
+  }
+
+  // The load may still take effect later, so the imports end after this check.
+  bool check_atomic(const Import& import, std::size_t committed_before, const std::string& key,
+                    const std::string& told) {
+    const Contents before = SqliteFile(current_).contents(import.fidelity);
+    if (!read_current() || has_other_writes(committed_before, key)) return false;
+    world_.violations().judged(import.rule);
+    const Contents after = SqliteFile(current_).contents(import.fidelity);
+    const std::string differs = contents_difference(after, *import.expected);
+    if (differs.empty() || contents_difference(after, before).empty()) return false;
+    return report(import.rule, fmt::format("{} took effect in part: {}", told, differs));
   }
 
   // The foreign schemas have much that the workload's tables lack.
@@ -220,7 +234,7 @@ class Importer {
         const bool is_other = form ? *form != wire::LoadForm::file && !write.command.contains(key)
                                    : command.kind == wire::CommandKind::execute ||
                                          command.kind == wire::CommandKind::request;
-        if (is_other) return true;
+        if (is_other && excluded("late writes during an import or an undo")) return true;
       }
     }
     return false;

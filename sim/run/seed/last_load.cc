@@ -257,7 +257,9 @@ void run_last_load(World& world) {
   const bool copy_has_key = done_by_leader(world, keyed_write(kInTheCopy)).has_value();
   auto copy = ask_leader(world, copy_request());
   // Legal: where disks are full, or have rotted, nobody owes anything.
-  if (!copy || copy->status != 200 || !make_newer_table(world)) return;
+  if ((!copy || copy->status != 200 || !make_newer_table(world)) &&
+      excluded("drills whose own requests fail"))
+    return;
   const bool has_key = done_by_leader(world, keyed_write(kBehindTheCopy)).has_value();
   auto later_copy = ask_leader(world, copy_request());
   // Release 0.2.0 stamps no file, so the keys have to show whose it is.
