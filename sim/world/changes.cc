@@ -55,11 +55,17 @@ std::shared_ptr<api::ChangeService> SimChanges::new_service(const env::Clock& cl
   service->capture->retention_bytes = drawn.retention_bytes;
   if (setup_.retention_ms != 0) service->capture->retention_ms = setup_.retention_ms;
   service->capture->part_bytes = drawn.part_bytes;
+  // Every process of a run gets the same options.
+  Rng rng = world_.rng().derive("webhook options");
   service->webhook = {.service_id = "sim",
                       .schema_events = setup_.schema_events,
-                      .high_watermark_interval = milliseconds(300),
+                      .max_batch_size = rng.between(1, 20),
+                      .max_batch_delay = milliseconds(rng.between(1, 400)),
+                      .high_watermark_interval = milliseconds(rng.between(150, 1'000)),
                       .max_attempts = setup_.max_attempts,
-                      .min_backoff = milliseconds(200)};
+                      .is_exponential = rng.chance(1, 3),
+                      .min_backoff = milliseconds(rng.between(50, 300)),
+                      .max_backoff = seconds(1)};
   service->transmit = [this, &clock, &turns](const std::shared_ptr<const std::string>& body,
                                              api::ChangeService::SentFn sent) {
     const Duration delay = milliseconds(rng_.below(kWebhookDelayMaxMs) / 2);

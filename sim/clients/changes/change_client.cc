@@ -147,6 +147,7 @@ void ChangeClient::read() {
   const bool is_foreign = timestamp != 0 && rng_.chance(1, 8);
   const std::size_t machine = rng_.below(world_.size());
   if (rng_.chance(1, 8)) return read_one_table(machine);
+  if (rng_.chance(1, 30)) return read_from_other_cluster(machine);
   world_.clients().send(
       machine, feed_request_after(since, is_foreign ? timestamp - 1 : timestamp), kChangeTimeout,
       [this, &oracle, machine, since, is_foreign](const Exchange& exchange) {
@@ -162,6 +163,21 @@ void ChangeClient::read() {
         if (oldest != 0 && oldest <= oracle.position()) return read_at_edge(machine, oldest);
         later(&ChangeClient::read);
       });
+}
+
+// The position has another cluster's ID, or an index that this cluster never reaches.
+void ChangeClient::read_from_other_cluster(std::size_t machine) {
+  const bool has_id = rng_.chance(1, 2);
+  const std::uint64_t since = has_id ? world_.changes()->oracle().position() : 1'000'000'000;
+  api::Request request = feed_request_after(since, 0);
+  if (has_id) request.target += "&cluster_id=" + std::string(32, 'f');
+  world_.clients().send(machine, std::move(request), kChangeTimeout,
+                        [this, since](const Exchange& exchange) {
+                          if (exchange.fate == Fate::answered)
+                            world_.changes()->oracle().read_other_history(world_.now(), since,
+                                                                          exchange.response.status);
+                          later(&ChangeClient::read);
+                        });
 }
 
 // Reads from the oldest position that a refusal has named, or from the one before it.

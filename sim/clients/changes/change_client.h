@@ -21,6 +21,7 @@ class ChangeClient {
   void later(void (ChangeClient::*next)());
   void write();
   void read();
+  void read_from_other_cluster(std::size_t machine);
   void read_at_edge(std::size_t machine, std::uint64_t oldest);
   void read_one_table(std::size_t machine);
   void start_from_copy(std::size_t machine);
