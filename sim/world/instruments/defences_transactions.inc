@@ -27,3 +27,5 @@
  "a copy of a batch of queued writes arrives after a later batch has replaced its key"},
 {"reused_baton_ends_transaction",
  "a baton is sent again inside a transaction, whose statements must not run twice"},
+{"read_only_snapshot_kept",
+ "a read-only transaction reads from its snapshot although its node has applied later entries"},

@@ -1,21 +1,29 @@
 // The tunables of writes, streams, the queue and idempotency keys. See TunableRow in tables.h.
 
 // Hrana requests and responses. The Hrana workload fills its requests up to these limits.
-{"hrana_steps_max", 24, 48, [](const Swarm& swarm) { return swarm.hrana_clients; }},
-{"hrana_conditions_max", 80, 120, [](const Swarm& swarm) { return swarm.hrana_clients; }},
-{"hrana_condition_depth_max", 3, 8, [](const Swarm& swarm) { return swarm.hrana_clients; }},
-{"hrana_statement_bytes_max", 800, 3000, [](const Swarm& swarm) { return swarm.hrana_clients; }},
-{"hrana_response_bytes_max", 2'000, 16'000, [](const Swarm& swarm) { return swarm.hrana_clients && !swarm.draws(Act::interactive_lists); }},
+{"hrana_steps_max", 24, 48,
+ [](const Swarm& swarm) { return swarm.hrana_clients; }},
+{"hrana_conditions_max", 80, 120,
+ [](const Swarm& swarm) { return swarm.hrana_clients; }},
+{"hrana_condition_depth_max", 3, 8,
+ [](const Swarm& swarm) { return swarm.hrana_clients; }},
+{"hrana_statement_bytes_max", 800, 3000,
+ [](const Swarm& swarm) { return swarm.hrana_clients; }},
+{"hrana_response_bytes_max", 2'000, 16'000,
+ [](const Swarm& swarm) {
+   return swarm.hrana_clients && !swarm.draws(Act::interactive_lists);
+ }},
 {"hrana_response_memory_step_bytes", 300, 8'000},
 {"hrana_response_chunk_bytes", 1, 1'000},
 {"hrana_sampled_cells", 1, 8},
 {"hrana_stored_texts_max", 1, 3},
-{"hrana_stored_bytes_max", 400, 1'000},
+{"hrana_stored_bytes_max", 550, 1'000},
 {"hrana_all_stored_bytes_max", 600, 4'000},
 {"hrana_spent_batons_max", 1, 32},
 {"hrana_look_ahead_bytes", 64, 2'000},
 {"hrana_half_close_grace", microseconds(100), milliseconds(50)},
-{"hrana_owner_timeout", milliseconds(2), milliseconds(500), [](const Swarm& swarm) { return swarm.hrana_clients; }},
+{"hrana_owner_timeout", milliseconds(2), milliseconds(500),
+ [](const Swarm& swarm) { return swarm.hrana_clients; }},
 
 // The owner of a stream.
 {"stream_disconnect_grace", microseconds(100), milliseconds(50)},
@@ -78,7 +86,11 @@
 {"cached_statements_max", 2, 16},
 {"cached_statement_text_max", 60, 200},
 {"cached_statement_bytes_max", 3'000, 12'000},
-{"stored_response_bytes_max", 300, 1'500, [](const Swarm& swarm) { return swarm.hrana_clients && !swarm.loads && !swarm.draws(Act::order); }},
+{"stored_response_bytes_max", 300, 1'500,
+ [](const Swarm& swarm) {
+   return swarm.hrana_clients && !swarm.loads && !swarm.draws(Act::order) &&
+          !swarm.draws(Act::interactive_lists);
+ }},
 {"keys_expired_at_once", 2, 8},
 {"read_apply_timeout", milliseconds(200), seconds(3)},
 {"request_read_timeout", milliseconds(100), milliseconds(200)},

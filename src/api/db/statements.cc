@@ -170,17 +170,18 @@ struct ReadWait {
   AfterTimeout then = AfterTimeout::fail;
 };
 
-// A follower counts as lagging only after node::kLagMax. A linearizable read that arrives sooner
+// A follower counts as lagging only after node::kLagLimit. A linearizable read that arrives sooner
 // first waits only that long, so that it can still be forwarded early.
 ReadWait read_wait(const Context& context, const Exchange& exchange, node::ReadLevel level,
                    Duration wait) {
   if (level != node::ReadLevel::linearizable || context.leads() || !context.node.core().leader())
     return {.limit = wait};
   const Duration elapsed = context.clock.now() - exchange.started;
-  if (wait < 2 * node::kLagMax) return {.limit = wait, .then = AfterTimeout::forward_or_fail};
-  if (elapsed < node::kLagMax)
-    return {.limit = node::kLagMax, .then = AfterTimeout::forward_or_retry};
-  return {.limit = std::max(wait - elapsed, node::kLagMax), .then = AfterTimeout::forward_or_fail};
+  if (wait < 2 * node::kLagLimit()) return {.limit = wait, .then = AfterTimeout::forward_or_fail};
+  if (elapsed < node::kLagLimit())
+    return {.limit = node::kLagLimit(), .then = AfterTimeout::forward_or_retry};
+  return {.limit = std::max(wait - elapsed, node::kLagLimit()),
+          .then = AfterTimeout::forward_or_fail};
 }
 
 // If not, a read has timed out because the leader is silent, and forwarding would not help.
@@ -360,7 +361,7 @@ void serve_execute(Context& context, ExchangePtr exchange) {
 
 void serve_query(Context& context, ExchangePtr exchange) {
   if (exchange->request.method == "GET") {
-    const bool is_long = exchange->request.target.size() >= kLongBody;
+    const bool is_long = exchange->request.target.size() >= kOffloadBytes();
     auto parse = [destination = exchange->destination,
                   options = parse_options(*exchange, wire::CommandKind::query)] {
       const auto& text = destination->params->q;

@@ -103,7 +103,7 @@ void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipelin
   if (is_for_owner(*exchange)) return exchange->responder.answer(stream_missing(lost));
   if (has_key(*exchange))
     return answer_by_key(context, std::move(exchange), pipeline, baton.owner->stream);
-  const bool is_long = exchange->request.body.size() >= kLongBody;
+  const bool is_long = exchange->request.body.size() >= kOffloadBytes();
   auto render = [pipeline = std::move(pipeline), baton = std::move(baton), lost = std::move(lost),
                  nonce = sessions_of(context).draw_nonce(), user = exchange->user] {
     RefusedPipeline refused = refuse_pipeline(pipeline, baton, lost);
@@ -308,7 +308,7 @@ void answer_lost_reply(Context& context, ExchangePtr exchange, const Error& erro
     // have been spent.
     const bool may_start_again =
         has_lost_leader && pipeline && !pipeline->baton && survives_failover(context, *asked);
-    const bool is_long = asked->request.body.size() >= kLongBody;
+    const bool is_long = asked->request.body.size() >= kOffloadBytes();
     work_then(
         context, is_long,
         [pipeline = std::move(pipeline), cause] { return failure_of_lost_reply(pipeline, cause); },

@@ -145,7 +145,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     std::string command = std::move(step().command);
     const std::shared_ptr<const std::string> text = step().stored.text;
     if (text == nullptr) return submit(std::move(command));
-    const bool is_long = command.size() + text->size() >= kLongBody;
+    const bool is_long = command.size() + text->size() >= kOffloadBytes();
     work_then(
         context_, is_long,
         [arguments = std::move(command), text] { return with_sql(arguments, *text); },
@@ -156,7 +156,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (sequence_ == nullptr) sequence_ = std::make_shared<SequenceReader>(operation().sql.text);
     auto read = [sequence = sequence_] { return sequence->next_command(); };
     // The end of a sequence is handled in a later task, so that many empty ones do not recurse.
-    if (sequence_->bytes_left < kLongBody) {
+    if (sequence_->bytes_left < kOffloadBytes()) {
       if (auto command = read()) return submit(std::move(*command));
     }
     work_then(context_, true, std::move(read), then(&PipelineRun::on_sequence_read));
@@ -236,7 +236,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (!reply) return record(std::unexpected(note_error(reply.error())));
     const std::uint64_t weight = weight_of(*reply);
     if (operation().kind == Operation::Kind::sequence) {
-      if (weight >= kLongBody) discard(std::move(*reply));
+      if (weight >= kOffloadBytes()) discard(std::move(*reply));
       return continue_sequence();
     }
     if (step().wants_rows && !budget_.begin_rendering(weight) && !has_run_ahead_) {
@@ -259,7 +259,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       if (!json) return std::unexpected(result_too_large());
       return std::move(*json);
     };
-    work_then(context_, weight >= kLongBody, std::move(render), then(&PipelineRun::record));
+    work_then(context_, weight >= kOffloadBytes(), std::move(render), then(&PipelineRun::record));
   }
 
   // In reply to a key, STREAM_EXPIRED says that no attempt has committed. This attempt cannot know.
@@ -306,7 +306,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     CHECK(steps_.empty() && sequence_ == nullptr && !has_run_ahead_);
     std::optional<std::string> baton;
     if (!pipeline_.closes()) baton = issue_baton();
-    const bool is_long = body_.size() >= kLongBody || exchange_->request.body.size() >= kLongBody;
+    const bool is_long =
+        body_.size() >= kOffloadBytes() || exchange_->request.body.size() >= kOffloadBytes();
     // The operations are destroyed with this function, on a worker if they are many.
     auto join = [body = std::move(body_), head = response_head(pipeline_.endpoint, baton),
                  operations = std::move(pipeline_.operations), has_key = has_key_]() mutable {

@@ -50,3 +50,4 @@
 {"changed_table_not_reread", "a read is not repeated although its table has changed"},
 {"trigger_writes_unnoticed",
  "a read is not repeated if only a trigger or a foreign key action has changed its table"},
+{"foreign_keys_always_on", "a leader enforces foreign keys in a cluster that was created without"},

@@ -12,8 +12,7 @@
 namespace lockstep::node {
 
 // A follower whose state is older than this leaves streams and linearizable reads to the leader.
-inline constexpr Duration kLagMax = seconds(1);
-inline constexpr Tunable<Duration> kLagLimit{"read_lag_limit", kLagMax};
+inline constexpr Tunable<Duration> kLagLimit{"read_lag_limit", seconds(1)};
 
 // Whether a linearizable read on a follower would wait much longer than on the leader. `contact` is
 // its last contact with a leader, and `current` is its Lag::current_at().

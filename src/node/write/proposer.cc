@@ -219,7 +219,8 @@ void Proposer::start_batch() {
     return execution_.hold(std::move(holder), room);
   }
   advance_stamp();
-  const std::optional<bool> foreign_keys = consensus_.foreign_keys();
+  const std::optional<bool> foreign_keys =
+      LOCKSTEP_BUG(foreign_keys_always_on) ? true : consensus_.foreign_keys();
   std::vector<Write> batch;
   batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
   // An owed entry goes first and alone, so that no write meets a stale index.

@@ -8,6 +8,7 @@
 #include "base/duration.h"
 #include "base/instruments.h"
 #include "node/stream/owner/statement_rules.h"
+#include "node/write/applier.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::node {
@@ -306,6 +307,9 @@ void OwnedStream::start_read() {
   }
   work_ = Work::read;
   read_demand_ = std::make_shared<sql::Demand>();
+  if (snapshot_ && snapshot_->phase == StreamSnapshot::Phase::open && transaction_.is_read_only() &&
+      services_.node.applier.applied() > snapshot_->floor)
+    LOCKSTEP_DEFENCE(read_only_snapshot_kept);
   if (LOCKSTEP_BUG(snapshot_moves) && transaction_.is_read_only() && snapshot_)
     snapshot_->connection->end();
   services_.reader.run(
