@@ -6,20 +6,19 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "sim/clients/availability/service_oracle.h"
+#include "sim/clients/hrana/codec.h"
 
 namespace lockstep::sim {
 
 api::Request pipeline_of(const std::string& baton, std::initializer_list<std::string> sql,
                          bool closes) {
-  std::string requests;
+  hrana::Call call{.baton = baton};
   for (const std::string& text : sql)
-    requests += fmt::format(R"({{"type":"execute","stmt":{{"sql":"{}"}}}},)", text);
-  if (closes) requests += R"({"type":"close"},)";
-  if (!requests.empty()) requests.pop_back();
-  return json_post("/v3/pipeline",
-                   fmt::format(R"({{"baton":{},"requests":[{}]}})",
-                               baton.empty() ? "null" : '"' + baton + '"', requests));
+    call.operations.push_back({.steps = {{.statement = {.sql = text}}}});
+  if (closes) call.operations.push_back({.kind = hrana::Operation::Kind::close});
+  api::Request request = hrana::encode_call(call);
+  request.target.erase(request.target.find('?'));
+  return request;
 }
 
 std::string text_of_member(std::string_view json, std::string_view name) {

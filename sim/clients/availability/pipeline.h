@@ -11,7 +11,7 @@
 
 namespace lockstep::sim {
 
-// An empty baton opens a stream. Precondition: no text needs a JSON escape.
+// An empty baton opens a stream. The request has the default timeout.
 api::Request pipeline_of(const std::string& baton, std::initializer_list<std::string> sql,
                          bool closes);
 

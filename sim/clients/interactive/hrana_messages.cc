@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/clients/answer.h"
+#include "sim/clients/hrana/codec.h"
 
 namespace lockstep::sim {
 namespace {
@@ -40,18 +41,15 @@ HranaError hrana_error(const json::value& error) {
 
 api::Request hrana_request(const std::string& baton, std::span<const std::string> statements,
                            bool closes) {
-  std::string steps;
+  using hrana::Operation;
+  Operation batch{.kind = Operation::Kind::batch};
   for (std::size_t i = 0; i < statements.size(); ++i) {
-    steps += fmt::format(R"({}{{"stmt":{{"sql":"{}"}})", i == 0 ? "" : ",", statements[i]);
-    steps += i == 0 ? "}" : fmt::format(R"(,"condition":{{"type":"ok","step":{}}}}})", i - 1);
+    batch.steps.push_back({.statement = {.sql = statements[i]}});
+    if (i > 0) batch.steps.back().condition = hrana::Condition{.step = i - 1};
   }
-  // A node must give up on a lost forwarded request before the final checks expect its response.
-  return {.method = "POST",
-          .target = "/v3/pipeline?timeout=10s",
-          .headers = {{"content-type", "application/json"}},
-          .body = fmt::format(
-              R"({{"requests":[{{"type":"batch","batch":{{"steps":[{}]}}}}{}],"baton":{}}})", steps,
-              closes ? R"(,{"type":"close"})" : "", baton.empty() ? "null" : '"' + baton + '"')};
+  hrana::Call call{.baton = baton, .operations = {std::move(batch)}};
+  if (closes) call.operations.push_back({.kind = Operation::Kind::close});
+  return hrana::encode_call(call);
 }
 
 Result<HranaReply> read_hrana_reply(const api::Response& response) {

@@ -14,7 +14,7 @@
 namespace lockstep::sim {
 
 // One batch, in which each statement runs only if the previous one has succeeded. An empty baton
-// opens a stream. Precondition: no text needs a JSON escape.
+// opens a stream.
 api::Request hrana_request(const std::string& baton, std::span<const std::string> statements,
                            bool closes);
 
