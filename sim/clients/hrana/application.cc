@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <utility>
+#include <variant>
 
 #include "sim/clients/hrana/canceller.h"
 #include "sim/clients/hrana/codec.h"
@@ -39,6 +40,30 @@ bool is_bare_commit(const Call& call) {
                                [](const Operation& each) { return !each.steps.empty(); }) == 1;
 }
 
+// The results of statements that have run ahead, and those that come in parts, are not limited.
+bool is_too_long(const Call& call, const api::Response& response, const ServerLimits& limits) {
+  constexpr std::size_t kHeadBytesMax = 500;
+  constexpr std::size_t kShortResultBytesMax = 150;
+  return limits.response_bytes && call.statements().size() == 1 &&
+         !response.body.starts_with('[') &&
+         response.body.size() >
+             *limits.response_bytes + kHeadBytesMax + call.operations.size() * kShortResultBytesMax;
+}
+
+// The argument that holds the tag of a call's only step, or null.
+Argument* tag_argument_of(Call& call) {
+  Operation& first = call.operations.front();
+  if (call.statements().size() != 1 || first.steps.empty() || first.steps.front().sql_id ||
+      first.kind == Operation::Kind::sequence)
+    return nullptr;
+  Statement& statement = first.steps.front().statement;
+  const auto found = std::ranges::find_if(statement.arguments, [&](const Argument& each) {
+    const auto* const number = std::get_if<std::int64_t>(&each.value);
+    return number != nullptr && *number >= kFirstTag && *number == statement.tag();
+  });
+  return found == statement.arguments.end() ? nullptr : &*found;
+}
+
 // Three of four runs without concurrent mode have the programs of ordered_statements.h.
 std::optional<Rng> draw_order_rng(World& world) {
   if (world.swarm().concurrent_transactions || world.swarm().switches_transaction_mode)
@@ -51,13 +76,14 @@ std::optional<Rng> draw_order_rng(World& world) {
 
 Shared::Shared(World& of)
     : world(of),
-      options{.limits = of.swarm().node.streams,
-              .disks_fill = of.swarm().draws(Fault::full_disk),
-              .memory_is_scarce = of.swarm().scarcity.has_value(),
-              .wal_is_small = of.swarm().node.wal_bytes_max < node::NodeOptions().wal_bytes_max},
-      watch(of),
+      options(transcript_options_of(of.swarm())),
+      limits(of.swarm()),
+      watch(of, std::min(options.limits.idle_timeout, options.owner_silence)),
       generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve),
-                draw_order_rng(of)) {}
+                draw_order_rng(of)) {
+  generator.add_large_results(
+      limits.response_bytes.value_or(limits.stored_response_bytes.value_or(0)));
+}
 
 Transcript& Shared::new_stream() {
   return streams.emplace_back(world.violations(), options, streams.size());
@@ -68,6 +94,9 @@ std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange
   if (exchange.fate == Fate::timed_out) stream.no_response();
   if (exchange.fate != Fate::answered) return std::nullopt;
   Result<Reply> reply = decode_reply(stream.call(), exchange.response);
+  if (reply && is_too_long(stream.call(), exchange.response, limits))
+    reply = fail(Errc::invalid, fmt::format("a response has {} bytes, which exceeds the limit",
+                                            exchange.response.body.size()));
   if (!reply) {
     world.violations().report(
         world.now(), "Hrana protocol violated",
@@ -139,6 +168,7 @@ void Application::send_statements() {
     return advance();
   }
   Driver::Request request = driver_.next_request(job_, stored_, !stream_->is_autocommit());
+  if (!creates_schema_ && often(12)) shared_.limits.fill(request.call, rng_);
   add_key(request.call, request.has_random_conditions);
   Call call = request.call;
   send(std::move(call), [this, request = std::move(request)](const std::optional<Reply>& reply) {
@@ -175,8 +205,12 @@ void Application::on_results(const Driver::Request& request, const Reply& reply)
   }
   if (!stream_->transactions().empty()) {
     const Transaction& last = stream_->transactions().back();
-    if (!last.key.empty() && last.end == Transaction::End::committed && has_written(last))
+    if (!last.key.empty() && last.end == Transaction::End::committed && has_written(last)) {
       shared_.committed_key = last.key;
+      Call call = stream_->call();
+      if (call.key == last.key && tag_argument_of(call) != nullptr)
+        shared_.committed_write = std::move(call);
+    }
   }
   if (request.last.sql.contains("hr_own")) has_session_objects_ = true;
   const Outcome& outcome = reply.results[request.last_operation][request.last_step];
@@ -230,9 +264,9 @@ void Application::make_mistake() {
                                      (flaw != Flaw::old_baton || !used_baton_.empty());
   if (!is_possible) return advance();
   if (stream_ == nullptr) stream_ = &shared_.new_stream();
-  Call call = driver_.single(shared_.generator.plain_write());
+  Call call = flaw == Flaw::taken_key ? draw_call_with_taken_key()
+                                      : driver_.single(shared_.generator.plain_write());
   call.flaw = flaw == Flaw::invalid_body && asks_for_facts_ ? Flaw::other_cluster : flaw;
-  if (flaw == Flaw::taken_key) call.key = shared_.committed_key;
   if (flaw == Flaw::old_baton) call.baton = used_baton_;
   if (flaw == Flaw::unknown_baton)
     call.baton = often(50) ? "not a baton" : baton_.substr(0, baton_.size() - 1);
@@ -241,6 +275,17 @@ void Application::make_mistake() {
     if (stream_ == nullptr && flaw != Flaw::taken_key) job_.drafts.clear();
     advance();
   });
+}
+
+// Some of these differ from the request that owns the key only in one argument.
+Call Application::draw_call_with_taken_key() {
+  Call call = driver_.single(shared_.generator.plain_write());
+  call.key = shared_.committed_key;
+  if (!shared_.committed_write || often(30)) return call;
+  const std::int64_t tag = call.statements().front().tag();
+  call = *shared_.committed_write;
+  tag_argument_of(call)->value = tag;
+  return call;
 }
 
 void Application::finish_job() {
@@ -284,6 +329,7 @@ void Application::drop_stream() {
 void Application::send(Call call, Then then) {
   if (call.flaw != Flaw::old_baton && call.flaw != Flaw::unknown_baton) call.baton = baton_;
   call.asks_for_facts = asks_for_facts_;
+  call.excess = shared_.limits.excess_of(call, stored_);
   api::Request request = encode_call(call);
   if (call.flaw == Flaw::invalid_body) damage_body(request, rng_.next());
   const bool is_long = call.statements().size() > 2 && has_role(call, Role::write);

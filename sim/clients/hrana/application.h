@@ -12,6 +12,7 @@
 #include "base/rng.h"
 #include "sim/clients/hrana/cluster_watch.h"
 #include "sim/clients/hrana/driver.h"
+#include "sim/clients/hrana/server_limits.h"
 #include "sim/clients/hrana/statements.h"
 #include "sim/judges/hrana/transcript.h"
 #include "sim/world/world.h"
@@ -28,6 +29,7 @@ struct Shared {
 
   World& world;
   const Transcript::Options options;
+  const ServerLimits limits;
   ClusterWatch watch;
   SqlGenerator generator;
   std::deque<Transcript> streams;
@@ -36,6 +38,8 @@ struct Shared {
   std::size_t balanced_requests = 0;  // How many the load balancer has distributed.
   std::size_t keys = 0;               // How many were used.
   std::string committed_key;          // The newest one that is known to be stored.
+  // The newest request with a key that has committed a single write, whose tag is an argument.
+  std::optional<Call> committed_write;
 };
 
 class Application {
@@ -62,6 +66,7 @@ class Application {
   void on_results(const Driver::Request& request, const Reply& reply);
   void on_failure();
   void make_mistake();
+  Call draw_call_with_taken_key();
   void finish_job();
   void close_stream();
   void drop_stream();

@@ -10,15 +10,15 @@
 
 namespace lockstep::sim::hrana {
 
-ClusterWatch::ClusterWatch(World& world) : world_(world), idle_since_(world.size()) {
+ClusterWatch::ClusterWatch(World& world, Duration idle_limit)
+    : world_(world), idle_limit_(idle_limit), idle_since_(world.size()) {
   world.step_watchers.emplace_back([this](const Machine& machine) { after_step(machine); });
 }
 
 void ClusterWatch::after_step(const Machine& machine) {
   std::optional<TimePoint>& idle_since = idle_since_[machine.number()];
   const TimePoint time = machine.clock().now();
-  if (idle_since && time - *idle_since >= world_.swarm().node.streams.idle_timeout)
-    ++counts_.idle_timeouts;
+  if (idle_since && time - *idle_since >= idle_limit_) ++counts_.idle_timeouts;
   idle_since.reset();
   if (!machine.running()) return;
   const raft::Core& core = machine.node().core();

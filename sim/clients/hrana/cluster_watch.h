@@ -17,8 +17,9 @@ namespace lockstep::sim::hrana {
 
 class ClusterWatch {
  public:
-  // `world` must run no step once this object is gone.
-  explicit ClusterWatch(World& world);
+  // `world` must run no step once this object is gone. The holder of the writer can lose it when it
+  // is idle for `idle_limit`.
+  ClusterWatch(World& world, Duration idle_limit);
   ClusterWatch(const ClusterWatch&) = delete;
   ClusterWatch& operator=(const ClusterWatch&) = delete;
   ~ClusterWatch() = default;
@@ -29,6 +30,7 @@ class ClusterWatch {
   void after_step(const Machine& machine);
 
   World& world_;
+  const Duration idle_limit_;
   Moment counts_;
   // By machine, and by its clock: since when the holder of its writer has had no statement.
   std::vector<std::optional<TimePoint>> idle_since_;

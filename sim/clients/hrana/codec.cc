@@ -48,14 +48,16 @@ struct ValueEncoder {
                        std::isinf(value) ? infinity : fmt::format("{}", value));
   }
   std::string operator()(const std::string& value) const {
+    if (value == kInvalidText) return as_base64("text", value);
     return fmt::format(R"({{"type":"text","value":{}}})", json_text(value));
   }
+  std::string operator()(const sql::Bytes& blob) const { return as_base64("blob", blob.value); }
   // Drivers differ in whether they pad.
-  std::string operator()(const sql::Bytes& blob) const {
+  static std::string as_base64(const char* type, const std::string& bytes) {
     std::string text;
-    append_base64(text, blob.value);
-    while (blob.value.size() % 2 == 0 && text.ends_with('=')) text.pop_back();
-    return fmt::format(R"({{"type":"blob","base64":"{}"}})", text);
+    append_base64(text, bytes);
+    while (bytes.size() % 2 == 0 && text.ends_with('=')) text.pop_back();
+    return fmt::format(R"({{"type":"{}","base64":"{}"}})", type, text);
   }
 };
 
@@ -233,16 +235,29 @@ class ReplyDecoder {
     const std::string type = text_at(cell, "type");
     if (type == "null") return literal_of(wire::Null{});
     if (type == "integer") return text_at(cell, "value");
-    if (type == "text") return literal_of(text_at(cell, "value"));
+    if (type == "text") return literal_of(text_of_cell(cell));
     if (type == "float") {
       const json::value& number = at(cell, "value");
       return require(number.is_number()) ? literal_of(number.to_number<double>()) : "";
     }
+    require(type == "blob");
+    return literal_of(sql::Bytes{bytes_of_cell(cell)});
+  }
+  // The workload has one text that is not UTF-8. Only a client that asks gets its exact bytes.
+  std::string text_of_cell(const json::value& cell) {
+    std::string text = text_at(cell, "value");
+    const bool is_replaced = text == kReplacedText;
+    const bool is_exact = is_replaced && call_.asks_for_facts;
+    require(cell.get_object().contains("base64") == is_exact);
+    if (is_exact) return bytes_of_cell(cell);
+    return is_replaced ? kInvalidText : text;
+  }
+  std::string bytes_of_cell(const json::value& cell) {
     std::string base64 = text_at(cell, "base64");
-    require(type == "blob" && !base64.ends_with('='));
+    require(!base64.ends_with('='));
     base64.append((4 - base64.size() % 4) % 4, '=');
     const auto bytes = from_base64(base64);
-    return require(bytes.has_value()) ? literal_of(sql::Bytes{*bytes}) : "";
+    return require(bytes.has_value()) ? *bytes : "";
   }
   void add_row(const json::value& row, Outcome& outcome) {
     std::vector<std::string>& cells = outcome.rows.emplace_back();

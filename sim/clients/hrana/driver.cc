@@ -121,7 +121,8 @@ void Driver::add_transaction(Job& job, bool has_session_objects) {
         {.role = Role::setting,
          .sql = often(70) ? "PRAGMA defer_foreign_keys = ON" : "PRAGMA foreign_keys = ON"});
   for (std::uint64_t left = rng_.between(1, 3) + (only_reads ? 1 : 0); left > 0; --left) {
-    const bool nests = often(profile_.nests);
+    const bool nests =
+        often(begin.role == Role::begin_read_only ? 2 * profile_.nests : profile_.nests);
     if (nests) job.drafts.push_back({.role = Role::savepoint, .sql = "SAVEPOINT sp"});
     add_actions(job, only_reads, has_session_objects);
     if (nests && often(50))

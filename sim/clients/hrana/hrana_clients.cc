@@ -1,5 +1,7 @@
 #include "sim/clients/hrana/hrana_clients.h"
 
+#include <fmt/format.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -8,6 +10,7 @@
 
 #include "sim/clients/hrana/application.h"
 #include "sim/clients/hrana/codec.h"
+#include "sim/judges/committed_log.h"
 #include "sim/judges/hrana/session_oracle.h"
 #include "sim/judges/hrana/time_order.h"
 #include "sim/world/life/transaction_settings.h"
@@ -30,9 +33,12 @@ class HranaClients::Run {
       return world_.violations().report(
           world_.now(), "no progress",
           "a Hrana client could not read its tables after all faults were healed");
+    StoredKeys stored_keys(committed_entries(world_.raft_oracle(), world_.wire_oracle()),
+                           world_.swarm().node.database);
     hrana::judge_sessions({.streams = shared_.streams,
                            .raft = world_.raft_oracle(),
                            .writes = world_.write_oracle(),
+                           .stored_keys = stored_keys,
                            .foreign_keys = world_.swarm().node.database.foreign_keys ||
                                            has_stream_foreign_keys(world_.swarm())},
                           world_.violations(), world_.now());
@@ -42,6 +48,7 @@ class HranaClients::Run {
 
  private:
   static constexpr std::uint64_t kBurstPauseMaxMs = 700;
+  static constexpr std::size_t kRowBytesMax = 450;  // In JSON, with a share of the columns.
   static constexpr Duration kFinalReadBound = seconds(20);
 
   void schedule_burst() {
@@ -68,11 +75,26 @@ class HranaClients::Run {
     });
   }
 
-  // The streams of vanished clients may fill the leader's limit until they expire.
   bool read_all_rows() {
+    const hrana::Drafts queries = shared_.generator.dump();
+    if (!shared_.limits.response_bytes) return read(queries).has_value();
+    const std::size_t page_rows = *shared_.limits.response_bytes / kRowBytesMax;
+    for (const hrana::Draft& query : queries) {
+      for (std::size_t offset = 0;; offset += page_rows) {
+        const auto page =
+            read({{.sql = fmt::format("{} LIMIT {} OFFSET {}", query.sql, page_rows, offset)}});
+        if (!page) return false;
+        if (page->results.front().front().rows.size() < page_rows) break;
+      }
+    }
+    return true;
+  }
+
+  // The streams of vanished clients may fill the leader's limit until they expire.
+  std::optional<hrana::Reply> read(const hrana::Drafts& queries) {
     using hrana::Operation;
-    hrana::Call call;
-    for (const hrana::Draft& draft : shared_.generator.dump())
+    hrana::Call call{.asks_for_facts = rng_.chance(1, 2)};
+    for (const hrana::Draft& draft : queries)
       call.operations.push_back({.steps = {{.statement = {.sql = draft.sql}}}});
     call.operations.push_back({.kind = Operation::Kind::close});
     const TimePoint end =
@@ -84,14 +106,16 @@ class HranaClients::Run {
           world_.ask(world_.leader().value_or(0), hrana::encode_call(call), kFinalReadBound);
       Exchange exchange;
       if (response) exchange = {.fate = Fate::answered, .response = std::move(*response)};
-      shared_.record(stream, exchange);
+      std::optional<hrana::Reply> reply = shared_.record(stream, exchange);
       std::size_t answered = 0;
       for (const hrana::Transaction& each : stream.transactions())
-        if (each.end == hrana::Transaction::End::committed) ++answered;
-      if (answered + 1 == call.operations.size()) return true;
+        if (each.end == hrana::Transaction::End::committed &&
+            each.events.front().shown == hrana::Event::Shown::all)
+          ++answered;
+      if (answered + 1 == call.operations.size()) return reply;
       world_.run_for(milliseconds(100));
     }
-    return false;
+    return std::nullopt;
   }
 
   World& world_;

@@ -76,7 +76,7 @@ Drafts SqlGenerator::dump() const {
 }
 
 sql::Cell SqlGenerator::draw_value() {
-  const std::array<sql::Cell, 10> values = {
+  const std::array<sql::Cell, 11> values = {
       wire::Null{},
       std::int64_t{1},
       std::numeric_limits<std::int64_t>::min(),
@@ -84,13 +84,21 @@ sql::Cell SqlGenerator::draw_value() {
       -0.375,
       std::string(),
       std::string("it's \"\\\n; caf\xc3\xa9 \xf0\x9f\x99\x82"),
+      std::string(kInvalidText),
       sql::Bytes{""},
       sql::Bytes{std::string("\0\xff\xfe\x10", 4)},
       sql::Bytes{"\xfb\xff\x3e\x3f\x01"}};
   return one_of(rng_, values);
 }
 
+// Once in base64, about a third of these blobs exceed the limit.
+std::int64_t SqlGenerator::draw_large_size() {
+  return draw(large_bytes_ / 4, large_bytes_);
+}
+
 Draft SqlGenerator::read() {
+  if (large_bytes_ > 0 && rng_.chance(1, 8))
+    return {.sql = "SELECT zeroblob(?)", .values = {draw_large_size()}};
   const std::int64_t account = draw(1, kHotRows);
   const std::int64_t seat = draw(1, kHotRows);
   const std::string code = draw_code();
@@ -241,6 +249,9 @@ Draft SqlGenerator::conflicting_write() {
 }
 
 Drafts SqlGenerator::write() {
+  if (large_bytes_ > 0 && rng_.chance(1, 6))
+    return {writing("INSERT INTO hr_bookings(seat, op) VALUES(1, ?) RETURNING zeroblob(?)",
+                    {tag(), draw_large_size()})};
   const std::int64_t account = draw(1, kHotRows + 1);  // The last one does not exist.
   const std::int64_t amount = draw(0, 30) - 18;
   const std::string code = draw_code();

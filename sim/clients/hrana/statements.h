@@ -38,6 +38,8 @@ class SqlGenerator {
       : rng_(rng), order_rng_(order_rng), may_rename_(may_rename) {}
 
   [[nodiscard]] bool depends_on_order() const { return order_rng_.has_value(); }
+  // From now on, some reads and writes have results of about this size.
+  void add_large_results(std::uint64_t bytes) { large_bytes_ = bytes; }
   // Creates the tables. It may be repeated.
   Drafts schema();
   // Reads the schema and all rows.
@@ -79,6 +81,7 @@ class SqlGenerator {
   std::int64_t draw(std::uint64_t low, std::uint64_t high) {
     return static_cast<std::int64_t>(rng_.between(low, high));
   }
+  std::int64_t draw_large_size();
   sql::Cell draw_value();
   std::string draw_code() { return std::string(1, static_cast<char>('a' + rng_.below(5))); }
   std::int64_t tag() { return next_tag_++; }
@@ -86,6 +89,7 @@ class SqlGenerator {
   Rng rng_;
   std::optional<Rng> order_rng_;
   const bool may_rename_;
+  std::uint64_t large_bytes_ = 0;
   std::uint64_t focus_kind_ = 0;
   std::int64_t focus_row_ = 1;
   bool is_race_ = false;

@@ -26,6 +26,7 @@ struct LiteralWriter {
   // Boost.JSON may get the last digits wrong.
   std::string operator()(double value) const { return fmt::format("{:#.13g}", value); }
   std::string operator()(const std::string& value) const {
+    if (value == kInvalidText) return "CAST(" + (*this)(sql::Bytes{value}) + " AS TEXT)";
     std::string text = "'";
     for (const char c : value) text.append(c == '\'' ? 2 : 1, c);
     return text + "'";
@@ -56,7 +57,7 @@ std::int64_t Statement::tag() const {
 }
 
 bool Statement::uses_clock_or_random() const {
-  return sql.contains("random") || sql.contains("'now'") || sql == kHistoryTimes;
+  return sql.contains("random") || sql.contains("'now'") || sql.starts_with(kHistoryTimes);
 }
 
 std::string Statement::text() const {

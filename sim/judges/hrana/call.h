@@ -28,6 +28,10 @@ inline constexpr char kHistoryTimes[] = "SELECT op, at FROM hr_history ORDER BY 
 // In a run with concurrent mode, this is the only table with AUTOINCREMENT.
 inline constexpr char kAutoincrementTable[] = "hr_bookings";
 
+// A text that is not UTF-8, and what JSON makes of it.
+inline constexpr char kInvalidText[] = "caf\xe9 \xff";
+inline constexpr char kReplacedText[] = "caf\xef\xbf\xbd \xef\xbf\xbd";
+
 enum class Role : std::uint8_t {
   read,
   write,
@@ -138,6 +142,9 @@ enum class Flaw : std::uint8_t {
   other_cluster,  // The request names a cluster that does not exist.
 };
 
+// Whether a request exceeds one of the server's limits, and must then be refused.
+enum class Excess : std::uint8_t { none, possible, certain };
+
 // One HTTP request, which may be sent more than once.
 struct Call {
   enum class Endpoint : std::uint8_t { v2, v3, cursor };
@@ -148,6 +155,7 @@ struct Call {
   // An earlier run of the transaction, on another stream, has sent this COMMIT with this key.
   bool is_rerun = false;
   Flaw flaw = Flaw::none;
+  Excess excess = Excess::none;
   bool asks_for_facts = false;  // It has all of X-Lockstep-Options, as our own clients do.
 
   [[nodiscard]] bool closes() const {

@@ -154,6 +154,15 @@ class SessionOracle {
              fmt::format("index {} commits a transaction that was still open", entry.index.value));
     report_replay(stream, entry, "");
     streams_[stream].floor = states_.newest();
+    if (replay_of(stream).has_used_reported_key()) judge_stored_keys(stream, entry);
+  }
+
+  void judge_stored_keys(std::size_t stream, const Entry& entry) {
+    violations_.judged(kKeyRule);
+    const std::string differs =
+        history_.stored_keys.difference_at(entry.index, states_.files.back());
+    if (!differs.empty())
+      report(kKeyRule, stream, fmt::format("after index {}, {}", entry.index.value, differs));
   }
 
   void note_key(const std::string& key, std::size_t stream, const Entry& entry) {

@@ -8,8 +8,9 @@
 // later state, and a constraint error a committed state.
 //
 // From the nodes, the oracle learns only which stamped statements each log entry commits. Plain
-// SQLite chooses the rowids. Only in a run with concurrent mode does the oracle also learn the
-// leader's rowids, and it uses them only if a transaction may have been suspended.
+// SQLite chooses the rowids. In a run with concurrent mode, a transaction that may have been
+// suspended can have other ones. The leader's report then only says which rowids to try: they must
+// be those that the client saw, and those that the entry's pages hold (stored_keys.h).
 #pragma once
 
 #include <deque>
@@ -17,6 +18,7 @@
 #include "base/time.h"
 #include "sim/judges/hrana/transcript.h"
 #include "sim/judges/raft_oracle.h"
+#include "sim/judges/rowids/stored_keys.h"
 #include "sim/judges/violation.h"
 #include "sim/judges/write_oracle.h"
 
@@ -26,6 +28,7 @@ struct SessionHistory {
   const std::deque<Transcript>& streams;
   const RaftOracle& raft;
   const WriteOracle& writes;
+  StoredKeys& stored_keys;
   bool foreign_keys = false;  // The default of streams.
 };
 

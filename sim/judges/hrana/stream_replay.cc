@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <functional>
 
 #include "base/check.h"
 #include "sim/judges/differential.h"
@@ -68,7 +67,11 @@ Outcome StreamReplay::run_stamped(const Statement& statement, const Stamped& sta
   if (statement.uses_clock_or_random()) session_.set_stamp(stamped.time, stamped.seed);
   if (stamped.keys.empty()) return session_.run(statement);
   ReportedKeys keys(stamped.keys);
-  Outcome outcome = session_.run(statement, std::ref(keys));
+  Outcome outcome = session_.run(statement, [&](const NewKey& key) {
+    const std::int64_t rowid = keys(key);
+    if (rowid != key.natural()) has_used_reported_key_ = true;
+    return rowid;
+  });
   if (const std::string objection = keys.objection(); key_objection_.empty() && !objection.empty())
     key_objection_ = statement.text() + " " + objection;
   return outcome;
@@ -158,6 +161,7 @@ void StreamReplay::skip(const Transaction& transaction) {
 
 void StreamReplay::begin_entry() {
   load(states_.newest());
+  has_used_reported_key_ = false;
   autoincrement_before_ = session_.rowids(kAutoincrementTable);
 }
 

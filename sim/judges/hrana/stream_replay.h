@@ -57,6 +57,8 @@ class StreamReplay {
   bool end_entry();
   // What was wrong with a rowid that the leader has reported, or "".
   std::string take_key_objection() { return std::exchange(key_objection_, {}); }
+  // Whether a statement since begin_entry() got another rowid than SQLite's own.
+  [[nodiscard]] bool has_used_reported_key() const { return has_used_reported_key_; }
 
  private:
   void load(std::size_t state);
@@ -76,6 +78,7 @@ class StreamReplay {
   // A transaction without an entry may have matched on another state than the one it really saw,
   // so after its writes changes() and total_changes() are unknown.
   bool knows_counters_ = true;
+  bool has_used_reported_key_ = false;
   std::string key_objection_;
   std::set<std::int64_t> autoincrement_before_;  // The rowids of that table before the entry.
 };

@@ -53,11 +53,19 @@ void judge_history_rows(const Outcome& history, const std::map<std::string, Term
 void judge_time_order(const std::deque<Transcript>& streams, Violations& violations,
                       TimePoint now) {
   const std::map<std::string, Term> terms = terms_of_writes(streams);
-  for (const Transcript& stream : streams)
-    for (const Transaction& transaction : stream.transactions())
-      for (const Event& event : transaction.events)
+  Outcome pages;  // If responses are short, the history is read once, in pages.
+  for (const Transcript& stream : streams) {
+    for (const Transaction& transaction : stream.transactions()) {
+      for (const Event& event : transaction.events) {
+        const auto& rows = event.outcome.rows;
         if (event.statement.sql == kHistoryTimes)
           judge_history_rows(event.outcome, terms, violations, now);
+        else if (event.statement.sql.starts_with(kHistoryTimes))
+          pages.rows.insert(pages.rows.end(), rows.begin(), rows.end());
+      }
+    }
+  }
+  judge_history_rows(pages, terms, violations, now);
 }
 
 void judge_write_times(const std::deque<Transcript>& streams, const RaftOracle& raft,

@@ -25,6 +25,7 @@ constexpr auto kStatusOfCode =
                                                           {"TRANSACTION_TIMEOUT", 409},
                                                           {"TRANSACTION_ABORTED", 409},
                                                           {"WRONG_CLUSTER", 409},
+                                                          {"ALREADY_COMMITTED", 409},
                                                           {"STREAM_EXPIRED", 400},
                                                           {"SQLITE_BUSY", 503},
                                                           {"UNAVAILABLE", 503},
@@ -43,7 +44,7 @@ bool is_rollback_error(const std::string& code) {
 
 bool is_resource_error(const std::string& code) {
   return code == "SQLITE_BUSY" || code == "SQLITE_FULL" || code == "SQLITE_NOMEM" ||
-         code == "SQLITE_INTERRUPT" || code == "RESPONSE_TOO_LARGE";
+         code == "SQLITE_INTERRUPT";
 }
 
 Undecided statements_from(const Call& call, std::size_t first) {
@@ -127,6 +128,8 @@ void Transcript::receive(const Reply& reply, Moment now) {
     return;
   }
   if (on_lost_stream(reply)) return;
+  if (call_.excess == Excess::certain)
+    return report(kProtocolRule, "expected an error, got HTTP 200 for a request beyond a limit");
   if (call_.flaw != Flaw::none || was_baton_reused_)
     return report(kProtocolRule,
                   fmt::format("expected an error, got HTTP 200 for a request with {}",
@@ -162,7 +165,7 @@ void Transcript::on_request_error(const Reply& reply) {
   if (!is_expected_request_error(error.code))
     return report(kCauseRule, "a request that gave no reason for it failed with " + error.text());
   if (error.code == "BATON_REUSED" && is_open()) was_baton_reused_ = true;
-  if (error.code == "OUTCOME_UNKNOWN") return no_response();
+  if (error.code == "OUTCOME_UNKNOWN" || error.code == "ALREADY_COMMITTED") return no_response();
   // A request with a key has an entry for that key even if its transaction has no effect.
   if (error.code == "TRANSACTION_ABORTED" && !call_.key.empty() && !is_autocommit() &&
       can_only_roll_back(statements_from(call_, 0).statements))
@@ -175,14 +178,11 @@ void Transcript::on_request_error(const Reply& reply) {
 void Transcript::on_results(const Reply& reply) {
   // This request has used the baton, so the earlier ones with the same baton never ran.
   undecided_.clear();
-  is_call_undecided_ = has_call_committed_ = has_baton_sent_end_ = false;
+  is_call_undecided_ = has_call_run_ = has_call_committed_ = has_baton_sent_end_ = false;
   baton_uses_ = next_step_ = 0;
   pause_ = is_autocommit() ? Duration() : pause_ + elapsed(last_answered_, now_);
   longest_pause_ = std::max(longest_pause_, pause_);
   last_answered_ = sent_;
-  // A driver sends no ROLLBACK after a COMMIT that never arrived.
-  const std::vector<Statement> statements = call_.statements();
-  if (is_failed() && !statements.empty() && statements.front().begins()) state_ = State::autocommit;
   for (std::size_t i = 0; i < call_.operations.size(); ++i) {
     if (on_operation(call_.operations[i], reply.results[i])) continue;
     undecided_.push_back(statements_from(call_, next_step_));
@@ -258,6 +258,10 @@ bool Transcript::on_sequence(const Operation& operation, const Outcome& outcome)
 }
 
 bool Transcript::on_statement(const Statement& statement, const Outcome& outcome, Shown shown) {
+  // A driver sends no ROLLBACK after a COMMIT that never arrived. The conditions up to its BEGIN
+  // still see the failed transaction.
+  if (!std::exchange(has_call_run_, true) && is_failed() && statement.begins())
+    state_ = State::autocommit;
   if (!is_failed()) is_lost_ = false;
   if (is_rollback_error(outcome.code) || (is_lost_ && outcome.code == "OUTCOME_UNKNOWN"))
     return on_rollback_error(statement, outcome);
@@ -278,8 +282,27 @@ bool Transcript::on_statement(const Statement& statement, const Outcome& outcome
     return false;
   }
   if (is_resource_error(outcome.code)) return on_resource_error(statement, outcome);
-  on_executed({.statement = statement, .outcome = outcome, .shown = shown});
+  if (outcome.code == "RESPONSE_TOO_LARGE") {
+    // The statement has succeeded, and its changes stay.
+    check_resource_error(statement, outcome);
+    if (shown != Shown::description)
+      on_executed({.statement = statement,
+                   .outcome = {.status = Outcome::Status::ok},
+                   .shown = Shown::status});
+  } else if (!on_savepoint_limit(statement, outcome)) {
+    on_executed({.statement = statement, .outcome = outcome, .shown = shown});
+  }
   return true;
+}
+
+bool Transcript::on_savepoint_limit(const Statement& statement, const Outcome& outcome) {
+  if (statement.role != Role::savepoint || !is_open() || !current().is_read_only ||
+      savepoints_.size() < options_.read_only_savepoints_max)
+    return false;
+  // With TEMP objects the transaction runs on the writer, which has no such limit.
+  if (outcome.is_ok() && !has_own_connection_)
+    report(kProtocolRule, "a read-only transaction has exceeded the limit of open savepoints");
+  return outcome.message.contains("open savepoints");
 }
 
 bool Transcript::on_rollback_error(const Statement& statement, const Outcome& outcome) {

@@ -31,6 +31,14 @@ class Transcript {
     bool disks_fill = false;
     bool memory_is_scarce = false;
     bool wal_is_small = false;
+    // The rest follows from the tunables of the run. The defaults are those of the manual.
+    bool responses_are_short = false;
+    bool stored_responses_are_short = false;
+    bool records_share_little_memory = false;
+    bool forgets_batons = false;
+    Duration owner_timeout = milliseconds(2'500);  // Then another node takes the stream for lost.
+    Duration owner_silence = milliseconds(750);    // Then the leader suspends its transaction.
+    std::size_t read_only_savepoints_max = 10'000;
   };
 
   // Both arguments outlive it.
@@ -82,6 +90,8 @@ class Transcript {
   bool on_statement(const Statement& statement, const Outcome& outcome, Event::Shown shown);
   bool on_rollback_error(const Statement& statement, const Outcome& outcome);
   bool on_resource_error(const Statement& statement, const Outcome& outcome);
+  // Returns whether the statement was refused because its transaction has too many savepoints.
+  bool on_savepoint_limit(const Statement& statement, const Outcome& outcome);
   void track_stored_sql(const Operation& operation);
   void on_executed(Event event);
   void track_savepoint(const Statement& statement);
@@ -120,6 +130,7 @@ class Transcript {
   Moment now_;
   Moment last_answered_;  // When the previous request with results was sent.
   bool is_call_undecided_ = false;
+  bool has_call_run_ = false;        // A statement.
   bool has_call_committed_ = false;  // A write.
   std::size_t next_step_ = 0;        // Counted over all statements of call_.
   std::size_t baton_uses_ = 0;       // How often the newest baton was sent.

@@ -14,8 +14,6 @@ namespace {
 
 constexpr Rule kErrorCauseRule{"transaction error without a cause"};
 constexpr Rule kSuspensionRule{"transaction suspended without a cause"};
-// A leader suspends a transaction whose node has been silent for this long.
-constexpr Duration kOwnerSilence = milliseconds(750);
 // More than a node needs to record a statement, or an argument, besides its text.
 constexpr std::size_t kStatementOverheadBytes = 200;
 constexpr std::size_t kArgumentOverheadBytes = 16;
@@ -32,8 +30,12 @@ std::size_t record_bytes_max(const Statement& statement) {
 bool Transcript::is_expected_request_error(const std::string& code) const {
   const bool has_key = !call_.key.empty();
   if (code == "UNAVAILABLE" || code == "OUTCOME_UNKNOWN") return excluded("retryable Hrana errors");
-  if (code == "INVALID_REQUEST" || code == "REQUEST_TOO_LARGE")
-    return call_.flaw == Flaw::invalid_body;
+  if (code == "INVALID_REQUEST") return call_.flaw == Flaw::invalid_body;
+  if (code == "REQUEST_TOO_LARGE")
+    return call_.flaw == Flaw::invalid_body || call_.excess != Excess::none;
+  if (code == "ALREADY_COMMITTED")
+    return has_key && options_.stored_responses_are_short && call_.flaw == Flaw::none &&
+           (is_call_undecided_ || call_.is_rerun || may_be_lost());
   if (code == "WRONG_CLUSTER") return call_.flaw == Flaw::other_cluster;
   if (code == "IDEMPOTENCY_KEY_REUSED") return call_.flaw == Flaw::taken_key;
   if (code == "BATON_REUSED")
@@ -51,6 +53,7 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
 
 // Precondition of these two: is_open().
 bool Transcript::is_recordable() {
+  if (options_.records_share_little_memory) return false;
   std::size_t bytes = 0;
   for (const Event& each : current().events) {
     if (each.shown == Event::Shown::nothing) return false;
@@ -137,6 +140,7 @@ void Transcript::check_resource_error(const Statement& statement, const Outcome&
   violations_.judged(kErrorCauseRule);
   const std::string& code = error.code;
   if (code == "SQLITE_BUSY" && excluded("retryable Hrana errors")) return;
+  if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short) return;
   const bool has_cause =
       code == "SQLITE_FULL" ? options_.disks_fill
       : code == "SQLITE_INTERRUPT"
@@ -155,7 +159,7 @@ void Transcript::check_suspension(const Statement& statement) {
   if (*proposals_at_write_ >= sent_.proposals ||
       (may_yield_to_writes() && !current().is_exclusive()) ||
       may_change_leader(current().began, now_) ||
-      longest_pause_ >= std::min(kOwnerSilence, options_.limits.idle_timeout))
+      longest_pause_ >= std::min(options_.owner_silence, options_.limits.idle_timeout))
     return;
   report(kSuspensionRule,
          fmt::format("another transaction committed between a write and {}, but the transaction is "

@@ -13,9 +13,6 @@
 namespace lockstep::sim::hrana {
 namespace {
 
-// A node waits for 2.5 s for a silent owner.
-constexpr Duration kOwnerSilenceMin = seconds(2);
-
 bool reports_loss(const Outcome* error) {
   return error != nullptr && error->message.starts_with("the stream was lost");
 }
@@ -66,12 +63,14 @@ bool Transcript::is_baton_portable() const {
   return (is_autocommit() || (is_failed() && is_lost_)) && !has_objects() && !may_be_closed_;
 }
 
-// Its owner has reported the stream's end to an earlier request, or may be out of reach.
+// Its owner has reported the stream's end to an earlier request, may have forgotten why it ended,
+// or may be out of reach.
 bool Transcript::may_be_lost() const {
   if (call_.baton.empty() || (is_baton_portable() && is_autocommit())) return false;
-  return baton_uses_ > 1 || last_answered_.node_changes != now_.node_changes ||
-         elapsed(sent_, now_) >= kOwnerSilenceMin || may_change_leader(last_answered_, now_) ||
-         !last_answered_.is_version_2;
+  return options_.forgets_batons || baton_uses_ > 1 ||
+         last_answered_.node_changes != now_.node_changes ||
+         elapsed(sent_, now_) >= options_.owner_timeout ||
+         may_change_leader(last_answered_, now_) || !last_answered_.is_version_2;
 }
 
 bool Transcript::on_lost_stream(const Reply& reply) {

@@ -8,6 +8,7 @@
 
 #include "sim/judges/hrana/conflicts.h"
 #include "sim/judges/hrana/stream_replay.h"
+#include "sim/judges/rowids/stored_keys.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/database.h"
 
@@ -65,6 +66,17 @@ TEST_F(HranaReplay, keys_have_gaps_only_after_a_suspension) {
   EXPECT_EQ(commit_booking(5, true), "");
   EXPECT_EQ(commit_booking(3, true), "");
   EXPECT_NE(commit_booking(9, false), "");
+}
+
+TEST_F(HranaReplay, reported_key_must_be_the_stored_one) {
+  commit(kBook, {{.rowid = 1}});
+  EXPECT_FALSE(replay.has_used_reported_key());
+  commit(kBook, {{.rowid = 4}});
+  EXPECT_TRUE(replay.has_used_reported_key());
+  const std::string stored = states.files.back();
+  EXPECT_EQ(difference_in_keys(stored, stored), "");
+  commit("UPDATE hr_bookings SET id = 5 WHERE id = 4");
+  EXPECT_TRUE(difference_in_keys(stored, states.files.back()).contains("rowids of hr_bookings"));
 }
 
 TEST_F(HranaReplay, key_of_another_row_is_wrong) {

@@ -74,6 +74,31 @@ TEST_F(TranscriptRules, begin_ends_a_lost_transaction) {
   EXPECT_TRUE(second.is_open());
 }
 
+TEST_F(TranscriptRules, condition_of_a_begin_still_sees_the_failed_transaction) {
+  begin_and_write();
+  run(Role::write, failure("TRANSACTION_ABORTED"));
+  const Step begin{.statement = {.role = Role::begin},
+                   .condition = Condition{.kind = Condition::Kind::is_autocommit}};
+  stream->send({.baton = baton, .operations = {{.kind = Operation::Kind::batch, .steps = {begin}}}},
+               now);
+  receive({.status = Outcome::Status::skipped});
+  EXPECT_EQ(violated(), "");
+  EXPECT_TRUE(first.is_failed());
+}
+
+TEST_F(TranscriptRules, request_beyond_a_limit_must_be_refused) {
+  stream->send({.operations = {{.steps = {Step{}}}}, .excess = Excess::certain}, now);
+  receive(success());
+  EXPECT_EQ(violated(), "Hrana protocol violated");
+}
+
+TEST_F(TranscriptRules, write_whose_result_is_too_large_has_committed) {
+  options.responses_are_short = true;
+  run(Role::write, failure("RESPONSE_TOO_LARGE"));
+  EXPECT_EQ(violated(), "");
+  EXPECT_EQ(first.transactions().back().end, Transaction::End::committed);
+}
+
 TEST_F(TranscriptRules, statement_of_a_lost_transaction_must_not_succeed) {
   lose_transaction();
   run(Role::write);
