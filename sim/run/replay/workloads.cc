@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "sim/clients/queued.h"
 
 namespace lockstep::sim {
 namespace {
@@ -16,9 +17,10 @@ constexpr std::string_view kHranaClients = "hrana_clients";
 constexpr std::string_view kPrograms = "programs";
 constexpr std::string_view kChangeFeed = "change_feed";
 constexpr std::string_view kAvailabilityProbe = "availability_probe";
-constexpr std::array kWorkloadNames = {kInvalidRestores, kAdminRequests,     kLeaderTransfers,
-                                       kSqlDumps,        kExpiringKeys,      kHranaClients,
-                                       kChangeFeed,      kAvailabilityProbe, kPrograms};
+constexpr std::string_view kQueueCancellations = "queue_cancellations";
+constexpr std::array kWorkloadNames = {
+    kInvalidRestores, kAdminRequests, kLeaderTransfers,   kSqlDumps, kExpiringKeys,
+    kHranaClients,    kChangeFeed,    kAvailabilityProbe, kPrograms, kQueueCancellations};
 
 }  // namespace
 
@@ -38,6 +40,9 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
   if (has_program_workload(seed, swarm)) wanted.push_back(kPrograms);
   if (swarm.changes.enabled) wanted.push_back(kChangeFeed);
   if (swarm.disturbed != Disturbed::anything) wanted.push_back(kAvailabilityProbe);
+  if (swarm.draws(Act::queue) && swarm.disturbed == Disturbed::anything && !swarm.stop_drill &&
+      Rng(seed).derive("queue cancellations").chance(1, 4))
+    wanted.push_back(kQueueCancellations);
   return wanted;
 }
 
@@ -50,6 +55,7 @@ void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kHranaClients) return hrana_clients_.start(until);
   if (name == kPrograms) return programs_.start(until);
   if (name == kChangeFeed) return change_client_.start(until);
+  if (name == kQueueCancellations) return start_queue_cancellations(world_, until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);
 }

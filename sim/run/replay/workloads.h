@@ -23,7 +23,8 @@ class Workloads {
  public:
   // `world` outlives it.
   explicit Workloads(World& world)
-      : admin_client_(world),
+      : world_(world),
+        admin_client_(world),
         loader_(world),
         dump_loader_(world),
         key_sender_(world),
@@ -38,6 +39,7 @@ class Workloads {
   void start(std::string_view name, TimePoint until);
 
  private:
+  World& world_;
   AdminClient admin_client_;
   Loader loader_;
   DumpLoader dump_loader_;
