@@ -50,6 +50,7 @@ constexpr auto kMomentRows = std::to_array<MomentRow>({
     {Trigger::forced_recovery, Sign::aimed_at_forced_recovery, seconds(1), false},
     {Trigger::transfer, Sign::aimed_at_transfer, milliseconds(20), false},
     {Trigger::commit, Sign::aimed_at_commit, milliseconds(20), true},
+    {Trigger::keyed_commit, Sign::aimed_at_commit, milliseconds(20), false},
     {Trigger::commit_proposed, Sign::aimed_at_proposal, milliseconds(10), true},
     {Trigger::retry, Sign::aimed_at_retry, milliseconds(20), false},
     {Trigger::store_request, Sign::aimed_at_store_request, milliseconds(60), true},
@@ -87,6 +88,8 @@ unsigned moment_weight(Trigger moment, const Swarm& swarm) {
       return when(has_peers && (swarm.draws(Fault::hand_over) || swarm.draws(Fault::stop)), 8);
     case Trigger::commit:
       return has_streams ? 30 : 4;
+    case Trigger::keyed_commit:
+      return when(has_streams && has_peers, 15);
     case Trigger::commit_proposed:
       return when(swarm.hrana_clients, 30);
     case Trigger::retry:
@@ -269,6 +272,10 @@ std::vector<Aim> draw_aims(Rng& rng, const Swarm& swarm) {
     const Trigger moment = moments.take(rng);
     aims.push_back(draw_aim_at(rng, swarm, moment));
   }
+  // The commit is still on its way to the leader when its client retries at another node.
+  if (moment_weight(Trigger::keyed_commit, swarm) > 0 && swarm.draws(Fault::clog))
+    aims.insert(aims.begin(),
+                {.moment = Trigger::keyed_commit, .fault = Fault::clog, .length_max = seconds(4)});
   return aims;
 }
 
@@ -277,8 +284,8 @@ Aim draw_follow_up(Rng& rng, const Swarm& swarm, const FirstFault& first) {
   const bool restarts = ends_process(first.aim.fault);
   const bool has_peers = swarm.nodes > 1;
   const bool elects = first.hit_leader || first.aim.fault == Fault::hand_over;
-  const bool interrupts_commit =
-      cause == Trigger::commit || cause == Trigger::commit_proposed || cause == Trigger::retry;
+  const bool interrupts_commit = cause == Trigger::commit || cause == Trigger::keyed_commit ||
+                                 cause == Trigger::commit_proposed || cause == Trigger::retry;
   const bool resumes = cause == Trigger::repair || cause == Trigger::forced_recovery ||
                        cause == Trigger::snapshot_request || cause == Trigger::store_request ||
                        cause == Trigger::store_write;
@@ -300,6 +307,7 @@ PlanStep draw_aimed_step(Rng& rng, const Swarm& swarm, const Aim& aim, std::size
                          std::size_t node, std::size_t peer) {
   PlanStep step = draw_aimed_fault(rng, swarm, aim.fault, victim, victim == node ? peer : node);
   step.set(Param::after, draw_at_most(rng, aim.delay_max));
+  if (aim.length_max > Duration::zero()) step.set(Param::length, draw_at_most(rng, aim.length_max));
   if (aim.moment != Trigger::message) return step;
   // A fault of the link may hit this one message, which later ones then overtake.
   if (aim.fault == Fault::clog && rng.chance(1, 2))

@@ -27,6 +27,7 @@ struct Aim {
   Fault fault = Fault::kill;
   AimTarget target = AimTarget::node;
   Duration delay_max{};                // From the moment to the fault.
+  Duration length_max{};               // Of a fault that lasts. Zero: a few election timeouts.
   std::optional<std::size_t> of = {};  // If set, only the moments of this node count.
 };
 

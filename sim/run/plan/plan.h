@@ -185,6 +185,7 @@ enum class Trigger : std::uint8_t {
   forced_recovery,
   transfer,
   commit,
+  keyed_commit,
   commit_proposed,
   retry,
   store_request,

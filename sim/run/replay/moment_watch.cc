@@ -20,10 +20,19 @@ constexpr std::array kMomentTriggers = {
     Trigger::start,    Trigger::repair, Trigger::stop,          Trigger::forced_recovery,
     Trigger::transfer, Trigger::retry,  Trigger::store_request, Trigger::store_write};
 
+std::optional<std::string_view> idempotency_key_of(const api::Request& request) {
+  for (const auto& [name, value] : request.headers)
+    if (name == "idempotency-key") return value;
+  return std::nullopt;
+}
+
+bool continues_stream(const api::Request& request) {
+  return request.body.contains(R"("baton":")") || request.body.contains(R"("baton": ")");
+}
+
 // What all attempts of a commit have in common. Other requests have no identity.
 std::optional<std::uint64_t> commit_identity(const api::Request& request) {
-  for (const auto& [name, value] : request.headers)
-    if (name == "idempotency-key") return hash64(value);
+  if (const auto key = idempotency_key_of(request)) return hash64(*key);
   if (!request.target.starts_with("/v2/") && !request.target.starts_with("/v3/"))
     return std::nullopt;
   const std::string_view body = request.body;
@@ -49,11 +58,15 @@ MomentWatch::MomentWatch(World& world, Report report)
 void MomentWatch::on_request(std::size_t node, const api::Request& request) {
   const auto identity = commit_identity(request);
   if (!identity) return;
+  const auto leader = world_.leader();
+  const auto peer = leader == node ? std::nullopt : leader;
   if (std::ranges::find(commits_, *identity) != commits_.end())
-    return report_(Trigger::retry, node, std::nullopt);
+    return report_(Trigger::retry, node, peer);
   commits_.push_back(*identity);
   if (commits_.size() > kCommitsRemembered) commits_.pop_front();
-  report_(Trigger::commit, node, std::nullopt);
+  report_(Trigger::commit, node, peer);
+  if (peer && idempotency_key_of(request) && continues_stream(request))
+    report_(Trigger::keyed_commit, node, peer);
 }
 
 void MomentWatch::after_step(const Machine& machine) {

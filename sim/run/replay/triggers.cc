@@ -10,7 +10,7 @@ namespace {
 bool acts_within_event(Verb verb) {
   return verb == Verb::pause || verb == Verb::stall || verb == Verb::slow_disk ||
          verb == Verb::crash_in_io || verb == Verb::disk_full || verb == Verb::fail_syncs ||
-         verb == Verb::fail_writes || is_message_fault(verb);
+         verb == Verb::fail_writes || verb == Verb::clog || is_message_fault(verb);
 }
 
 // Whether the step crashes a node at the node's own write or sync, as a crash point does.

@@ -70,7 +70,7 @@ TEST(Aims, about_half_of_the_seeds_with_faults_have_them_and_use_only_their_own_
   }
   EXPECT_GT(with_aims * 10, with_faults * 4);
   EXPECT_LT(with_aims * 10, with_faults * 6);
-  EXPECT_EQ(moments.size(), 17U);
+  EXPECT_EQ(moments.size(), 18U);
 }
 
 TEST(Aims, faults_are_bounded_and_recorded_with_their_moments) {
