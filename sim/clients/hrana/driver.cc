@@ -167,14 +167,25 @@ void Driver::add_long_request(Job& job) {
     join(generator_.independent(true));
 }
 
+// The server must recognize every form of a commit, because it may not send one twice.
+void Driver::make_deferred_transaction(Drafts& drafts) {
+  const std::uint64_t form = profile_.is_custom ? rng_.below(4) : 0;
+  if (form == 3) {
+    drafts.push_front({.role = Role::savepoint, .sql = "SAVEPOINT outermost"});
+    drafts.push_back({.role = Role::release, .sql = "RELEASE outermost"});
+    return;
+  }
+  drafts.push_front(*std::ranges::find(profile_.begins, Role::begin, &Draft::role));
+  drafts.push_back({.role = Role::commit, .sql = form == 2 ? "/* done */ end" : "COMMIT"});
+}
+
 Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
   Job job{.closes = !often(profile_.keeps_stream)};
   has_described_ = false;
   // These are short, so that many survive a repeat after others of their kind have passed them.
   if (generator_.depends_on_order() && often(50)) {
     job.drafts = generator_.ordered();
-    job.drafts.push_front(*std::ranges::find(profile_.begins, Role::begin, &Draft::role));
-    job.drafts.push_back({.role = Role::commit, .sql = "COMMIT"});
+    make_deferred_transaction(job.drafts);
     job.stalls = often(35);
     return job;
   }
@@ -187,8 +198,7 @@ Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
       append(job.drafts, generator_.action(false));
       return job;
     }
-    job.drafts.push_front(*std::ranges::find(profile_.begins, Role::begin, &Draft::role));
-    job.drafts.push_back({.role = Role::commit, .sql = "COMMIT"});
+    make_deferred_transaction(job.drafts);
     return job;
   }
   if (profile_.is_custom && often(45)) {
