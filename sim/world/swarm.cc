@@ -236,7 +236,7 @@ void draw_write_timeout(Rng rng, Swarm& swarm) {
 
 // The other workloads with keys count on them for longer.
 void draw_key_expiry(Rng rng, Swarm& swarm) {
-  const bool uses_keys = swarm.loads || swarm.draws(Act::queue) || swarm.draws(Act::order);
+  const bool uses_keys = swarm.loads || swarm.draws(Act::order);
   if (!rng.chance(1, 6) || (uses_keys && excluded("short key retention with retries"))) return;
   swarm.expires_keys = true;
   swarm.node.database.keys = {.count_min = pick<std::int64_t>(rng, {2, 10}),
