@@ -72,9 +72,22 @@ void Nemesis::add_fourth() {
       [&] { return dismiss_fourth(); });
 }
 
+// A stopped node that is still a member would make the next lost disk cost the quorum.
 Result<std::string> Nemesis::dismiss_fourth() {
-  TRY(remove_member(cluster_.spare()->name, any()));
-  return cluster_.ask(cluster_.places().size(), "heal");
+  const std::string& id = cluster_.spare()->name;
+  const std::size_t asked = any();
+  TRY(remove_member(id, asked));
+  TRY_ASSIGN(const std::string healed, cluster_.ask(cluster_.places().size(), "heal"));
+  // The list of a follower may lag.
+  const auto is_gone = [&]() -> Result<std::string> {
+    const auto members = get_page(place_of(asked), "/status?key=store.nodes");
+    if (members && members->contains(fmt::format(R"("id":"{}")", id)))
+      return fail(Errc::refused, id + " is a member although its removal succeeded");
+    return healed;
+  };
+  auto gone = eventually(is_gone, kRemovalPatience);
+  if (!gone) add(verdict_, {Cause::impossible_answer, "invalid response\n" + gone.error().text});
+  return gone;
 }
 
 void Nemesis::move_port(std::size_t node) {
