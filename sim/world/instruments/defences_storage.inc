@@ -31,3 +31,6 @@
 {"outdated_snapshot_dropped",
  "A follower has applied the index of a snapshot by the time its transfer ends. The snapshot "
  "does not replace the database."},
+{"forced_recovery_not_repeated",
+ "A node restarts with peers.json after its forced recovery has taken effect. It does not begin "
+ "another recovery, which would separate it from the other nodes."},

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/hash.h"
+#include "base/instruments.h"
 #include "node/common/opened_storage.h"
 
 namespace lockstep::node {
@@ -97,7 +98,10 @@ Status recover(const raft::Membership& members, ClusterId drawn, Storage& storag
   const raft::Membership& known = newest_membership(storage.recovered);
   const auto kept = storage.vote->cluster();
   const ClusterId among = name_among(members);
-  if (took_effect(kept, known.cluster) && kept.recovery == among) return {};
+  if (took_effect(kept, known.cluster) && kept.recovery == among) {
+    LOCKSTEP_DEFENCE(forced_recovery_not_repeated);
+    return {};
+  }
   TRY(storage.vote->store_cluster(
       {.id = {}, .recovered_from = known.cluster, .recovery = among, .recovering = true}));
   storage.recovered.forced = forced_of(members, name_by_recovery(among, drawn), known);
