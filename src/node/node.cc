@@ -184,6 +184,11 @@ void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand
   state_->proposer.write(std::move(command), std::move(done), std::move(client), attempt);
 }
 
+void Node::set_stopping() {
+  state_->streams.set_stopping();
+  state_->joiner.set_stopping();
+}
+
 Streams& Node::streams() {
   return state_->streams;
 }

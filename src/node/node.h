@@ -120,6 +120,9 @@ class Node {
   void raise_version(wire::ClusterVersion version, std::move_only_function<void(Status)> done);
   // Nobody asks for recover_members any more, and status().recovering was false.
   void recovery_finished();
+  // The process is stopping: the node leaves new streams to the leader, and asks for no admission
+  // and no vote, because it would stay behind as a dead member.
+  void set_stopping();
   // Other members may be found at these Raft addresses.
   void meet(const std::vector<std::string>& addresses);
 

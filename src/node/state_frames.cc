@@ -123,6 +123,8 @@ void Node::State::receive_long(wire::Track track, FreightReceiver::Portion porti
 
 bool Node::State::receive(Result<wire::Frame> decoded) {
   if (failed) return false;
+  // The node may have reported ready since the last message, and this one may remove it.
+  if (readiness.caught_up()) joiner.caught_up();
   auto frame = doorkeeper.admit(
       std::move(decoded),
       {options.self, consensus.identity().cluster(), consensus.identity().other_ids(),

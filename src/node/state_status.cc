@@ -45,7 +45,7 @@ NodeStatus Node::State::status() const {
   status.temp_bytes_most = of_database.temp_bytes_most;
   status.disk_full = log_full || database_full;
   status.removed = joiner.was_removed();
-  status.was_member = joiner.was_member();
+  status.was_member = joiner.was_member() || (readiness.caught_up() && joiner.is_settled());
   status.recovering = consensus.identity().is_recovering();
   if (const auto error = out_of_service()) status.out_of_service = error->text;
   const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);

@@ -76,7 +76,7 @@ GracefulStop::GracefulStop(Parts parts, Options options)
 void GracefulStop::begin(std::function<void(Status)> done) {
   done_ = std::move(done);
   node::Node* node = node_();
-  if (node != nullptr) node->streams().set_stopping();
+  if (node != nullptr) node->set_stopping();
   if (node == nullptr || options_.delay <= Duration::zero()) return flush_queue();
   log_.write(LogLevel::info, "node",
              "not ready any more; serving for another " +

@@ -320,7 +320,7 @@ void NodeSupervisor::start_node() {
   handler_ = std::make_unique<Handler>(*node_, process_.clock, std::move(options));
   if (is_stopping()) {
     LOCKSTEP_DEFENCE(stop_reopens_node);
-    node_->streams().set_stopping();
+    node_->set_stopping();
   }
   node_->start(std::bind_front(&NodeSupervisor::serve_forwarded, this),
                incarnation_->guard([this](const node::End& end) {

@@ -57,4 +57,5 @@
 {"stop_step_unlimited", "a step of a graceful stop has no time limit"},
 {"stop_skips_snapshot", "a graceful stop ends without a snapshot"},
 {"removed_node_keeps_running", "a removed follower ignores -raft-remove-shutdown"},
+{"ready_node_rejoins", "a node that is removed just after it became ready adds itself again"},
 {"stop_ends_transactions", "a stopping node does not wait for its open transactions"},

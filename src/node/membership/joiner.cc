@@ -137,7 +137,7 @@ void Joiner::ask() {
   // Whoever hears a leader is being let in, however long its image takes. One that was a member in
   // this life, and led or followed, was removed, and waits to be told so.
   const bool is_member = in_force() != nullptr;
-  if (!is_member && !member_once_ && !leader && env_.clock.now() >= give_up_) {
+  if (!is_member && !member_once_ && !leader && !is_stopping_ && env_.clock.now() >= give_up_) {
     const std::string& said = refused_because_.empty() ? foreign_because_ : refused_because_;
     const std::string why = said.empty() ? why_unanswered() : said;
     give_up_ = kNever;
@@ -194,6 +194,9 @@ bool Joiner::wants_in() const {
 
 void Joiner::post_ask(const std::string& address, const NodeId& to, bool as_member,
                       std::uint64_t echo) {
+  const auto* now = in_force();
+  const bool wants_vote = now != nullptr && !now->voter && wanted().voter;
+  if (is_stopping_ && (!as_member || wants_vote)) return;
   const bool says_who = echo != 0 && options_.join_as;
   consensus_.post_to(address, to,
                      wire::JoinAsk{.id = nonce_,
@@ -332,6 +335,13 @@ void Joiner::on_reply(const Sender& from, const wire::JoinReply& reply) {
 // Told, not looked for: it may lead for less than the time between two looks, and remove itself.
 void Joiner::elected() {
   member_once_ = true;
+  rejoins_ = false;
+}
+
+void Joiner::caught_up() {
+  if ((member_once_ && !rejoins_) || !is_settled() || LOCKSTEP_BUG(ready_node_rejoins)) return;
+  member_once_ = true;
+  rejoins_ = false;
 }
 
 void Joiner::on_refusal(const std::string& reason) {

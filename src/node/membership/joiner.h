@@ -62,6 +62,11 @@ class Joiner {
   void on_reply(const Sender& from, const wire::JoinReply& reply);
   // This node was elected: whatever was on its way when this life began, it is a member now.
   void elected();
+  // The node has applied what was committed after its start. If that state has it as a member, a
+  // later removal has happened while this process ran, and the node must not ask to join again.
+  void caught_up();
+  // See Node::set_stopping().
+  void set_stopping() { is_stopping_ = true; }
   // It is not to be what it wants to be, or not yet.
   void on_refusal(const std::string& reason);
 
@@ -134,6 +139,7 @@ class Joiner {
   TimePoint give_up_ = kNever;
   TimePoint began_{};
   bool started_ = false;
+  bool is_stopping_ = false;
   bool said_moved_ = false;
   bool said_lost_ = false;
   bool voter_meant_ = false;  // it was seen a voter in this life
