@@ -10,6 +10,8 @@
 #include "sim/run/availability/confined_faults.h"
 #include "sim/run/availability/idle_check.h"
 #include "sim/run/availability/stall_drill.h"
+#include "sim/run/life/drain_drill.h"
+#include "sim/run/life/removal_drill.h"
 #include "sim/run/life/reopen_drill.h"
 #include "sim/run/life/stop_drill.h"
 #include "sim/run/replay/plan_settings.h"
@@ -175,6 +177,8 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   if (!world.violations().any()) world.archive().finish();
   if (!world.violations().any()) world.backups().finish();
   if (!world.violations().any()) judge_idle_cluster(world);
+  if (!world.violations().any()) run_drain_drill(world);
+  if (!world.violations().any()) run_removal_drill(world);
   if (!world.violations().any()) run_reopen_drill(world);
   if (!world.violations().any()) run_stall_drill(world);
 }
