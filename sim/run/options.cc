@@ -118,7 +118,14 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
     TRY_ASSIGN(options.bug_until, parse_virtual_time(name, value));
     return {};
   }
-  const auto number = to_number(value);
+  auto number = to_number(value);
+  if (!number && (name == "--limit" || name == "--shrink-limit")) {
+    const auto length = parse_duration(value);
+    if (!length || *length % seconds(1) != Duration::zero())
+      return fail(Errc::invalid,
+                  fmt::format("{} {}: expected whole seconds, such as 15, 15s or 2m", name, value));
+    number = static_cast<std::uint64_t>(*length / seconds(1));
+  }
   if (!number)
     return fail(Errc::invalid, fmt::format("{} {}: expected a non-negative integer", name, value));
   if (name == "--seed") {

@@ -41,12 +41,13 @@ std::string xml_text(std::string_view text) {
   return out;
 }
 
-std::string junit_failure(std::string_view name, std::string_view type, std::string_view body) {
+std::string junit_failure(std::string_view name, std::string_view type, std::string_view body,
+                          std::string_view test = {}) {
   return fmt::format(
       "    <testcase classname=\"lockstep-sim\" name=\"{0}\">\n"
-      "      <failure type=\"{1}\" message=\"{1}\">{2}</failure>\n"
+      "      <failure type=\"{1}\" message=\"{1}{3}\">{2}</failure>\n"
       "    </testcase>\n",
-      name, xml_text(type), xml_text(body));
+      name, xml_text(type), xml_text(body), test.empty() ? "" : " in " + xml_text(test));
 }
 
 boost::json::object failure_json(std::uint64_t seed, const FailedSeed& failed,
@@ -132,7 +133,8 @@ std::string results_junit(const SweepResults& results, const SimOptions& options
     const auto failed = results.failed.find(seed);
     xml += failed == results.failed.end()
                ? fmt::format("    <testcase classname=\"lockstep-sim\" name=\"{}\"/>\n", name)
-               : junit_failure(name, failed->second.violation.rule, failed->second.report);
+               : junit_failure(name, failed->second.violation.rule, failed->second.report,
+                               failed->second.test);
   }
   if (gaps > 0)
     xml += junit_failure(

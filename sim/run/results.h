@@ -22,6 +22,7 @@ struct FailedSeed {
   std::string file;    // Where --failures saved the report; empty without that flag.
   // It failed before the sweep resumed, so its time, hash and settings are not known.
   bool is_from_record = false;
+  std::string test = {};  // The application's test that failed, if its runner named one.
 };
 
 struct SweepResults {
