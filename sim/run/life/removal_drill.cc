@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
+#include <array>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -27,11 +27,16 @@ class RemovalDrill : public Drill {
   explicit RemovalDrill(World& world) : Drill(world, "removal drill") {}
 
   void run() {
-    if (!rng_.chance(1, reaps() ? 1 : 4) || !settle()) return;
+    using D = RemovalDrill;
+    constexpr std::array kScenes = {&D::remove_from_bare_quorum, &D::remove_from_bare_quorum,
+                                    &D::remove_running_node,     &D::remove_reopening_node,
+                                    &D::remove_node_once_ready,  &D::remove_between_changes,
+                                    &D::stop_removed_node};
+    if (!rng_.chance(1, reaps() ? 1 : 2) || !settle()) return;
     if (reaps()) {
       rng_.chance(2, 3) ? lose_probe_replies() : regain_leadership();
     } else {
-      rng_.chance(1, 3) ? remove_from_bare_quorum() : remove_running_node();
+      (this->*kScenes.at(rng_.below(kScenes.size())))();
     }
     world_.network().heal(true);
     restore();
@@ -65,46 +70,117 @@ class RemovalDrill : public Drill {
       execute("CREATE TABLE IF NOT EXISTS removal_drill(v)");
   }
 
-  // The operator restarts a node that reports its removal (World::restart_removed()).
-  void remove_running_node() {
-    const std::uint64_t variant = rng_.below(3);
-    const std::size_t victim = variant == 0 ? rng_.below(world_.size()) : draw_follower();
-    const Machine& machine = world_.machine(victim);
-    const std::uint64_t process = machine.process_start();
-    if (variant == 1 && !isolate_at_reopen(victim)) return;
-    if (variant == 2) {
-      remove_between_changes(victim);
-    } else {
-      const std::size_t via = variant == 0 ? rng_.below(world_.size()) : leader();
-      const auto response = request_removal(via, victim);
-      // A reply may be lost when the leader removes itself or the node that forwards.
-      if (!response || response->status != 200) return;
-    }
-    world_.network().heal(true);
-    const auto has_ended = [&] { return !machine.alive() || machine.process_start() != process; };
-    const bool has_noticed = world_.run_until(has_ended, kRemovalBound);
-    expect("removal mishandled", has_noticed,
-           fmt::format("{} was removed while it ran, but has not reported that within {} s: {}",
-                       machine.name(), kRemovalBound / seconds(1), world_.progress_text()));
+  bool remove(std::size_t via, std::size_t victim) {
+    const auto response = request_removal(via, victim);
+    // A reply may be lost when the leader removes itself or the node that forwards.
+    return response && response->status == 200;
   }
 
-  // Only the process, and not its reopened node, has been told that it is a member.
-  bool isolate_at_reopen(std::size_t victim) {
-    if (!leave_behind(victim)) return false;
-    world_.network().heal(true);
+  // The operator restarts a node that reports its removal (World::restart_removed()). A node that
+  // adds itself again reports nothing.
+  void expect_exit(std::size_t victim, std::uint64_t process) {
     const Machine& machine = world_.machine(victim);
+    const auto has_ended = [&] { return !machine.alive() || machine.process_start() != process; };
+    const bool has_noticed = world_.run_until(has_ended, kRemovalBound);
+    expect(
+        "removal mishandled", has_noticed,
+        fmt::format("{} was ready and was then removed, but has not reported that within {} s: {}",
+                    machine.name(), kRemovalBound / seconds(1), world_.progress_text()));
+  }
+
+  void remove_running_node() {
+    const std::size_t victim = rng_.below(world_.size());
+    const std::uint64_t process = world_.machine(victim).process_start();
+    if (remove(rng_.below(world_.size()), victim)) expect_exit(victim, process);
+  }
+
+  // Only the process, and not its reopened node, has learned that it is a member.
+  void remove_reopening_node() {
+    const std::size_t victim = draw_follower();
+    const Machine& machine = world_.machine(victim);
+    const std::uint64_t process = machine.process_start();
+    if (!leave_behind(victim)) return;
+    world_.network().heal(true);
     world_.run_until([&] { return !machine.running() || world_.converged(); }, kRemovalBound);
     world_.network().split(std::uint64_t{1} << victim);
-    return world_.leader().value_or(victim) != victim;
+    if (world_.leader().value_or(victim) == victim || !remove(leader(), victim)) return;
+    world_.network().heal(true);
+    expect_exit(victim, process);
+  }
+
+  // The node is removed as soon as a client sees it ready, and has had no reply to a join request.
+  void remove_node_once_ready() {
+    const std::size_t victim = draw_follower();
+    world_.crash(victim, {}, std::nullopt);
+    const std::size_t via = leader();
+    bool is_removed = false;
+    const auto confirms = [victim](std::size_t to, const wire::Frame& frame) {
+      const auto* reply = std::get_if<wire::JoinReply>(&frame.body);
+      return to == victim && reply != nullptr && reply->answer == wire::JoinReply::Answer::joined;
+    };
+    std::uint64_t process = 0;
+    while_losing(confirms, [&] {
+      world_.start_machine(victim);
+      process = world_.machine(victim).process_start();
+      is_removed = await_ready(victim) && remove(via, victim);
+    });
+    if (is_removed) expect_exit(victim, process);
+  }
+
+  bool await_ready(std::size_t number) {
+    const TimePoint end = world_.now() + kRemovalBound;
+    while (world_.now() < end && !world_.violations().any()) {
+      const auto response = world_.ask(number, http_request("GET", "/readyz"));
+      if (response && response->status == 200) return true;
+      world_.run_for(milliseconds(20));
+    }
+    return expect("node readiness is wrong", false,
+                  name_of(number) + " does not become ready after a restart");
+  }
+
+  // A node that was removed while it was down would rejoin, but gets SIGTERM first. A queued write
+  // makes its stop last.
+  void stop_removed_node() {
+    const std::size_t victim = draw_follower();
+    world_.crash(victim, {}, std::nullopt);
+    if (!remove(leader(), victim)) return;
+    world_.network().split(std::uint64_t{1} << victim);
+    world_.start_machine(victim);
+    world_.run_for(milliseconds(10));
+    world_.ask(victim, http_request("POST", "/db/execute?queue&noleader",
+                                    R"j(["CREATE TABLE IF NOT EXISTS removal_drill(v)"])j"));
+    if (!begin_stop(victim, false)) return;
+    world_.network().heal(true);
+    if (!await_exit(victim) || !world_.leader()) return;
+    const auto response = world_.ask(leader(), http_request("GET", "/nodes?nonvoters"));
+    expect("removal mishandled",
+           !response || JsonCheck(response->body).at("/" + name_of(victim)) == "absent",
+           name_of(victim) + " joined the cluster while it stopped, and is a dead member now");
+  }
+
+  // Runs `scene` on a network that loses the chosen messages.
+  void while_losing(const std::function<bool(std::size_t to, const wire::Frame&)>& is_lost,
+                    const std::function<void()>& scene) {
+    SimNetwork::Deliver deliver;
+    deliver = world_.network().on_deliver(
+        [&](std::size_t from, std::size_t to, std::string bytes, std::uint64_t id) {
+          const auto frame = wire::decode_frame(bytes);
+          if (!frame || !is_lost(to, *frame)) deliver(from, to, std::move(bytes), id);
+        });
+    scene();
+    world_.network().on_deliver(std::move(deliver));
   }
 
   // The removal and a change of the same member both wait for a first change to commit.
-  void remove_between_changes(std::size_t victim) {
+  void remove_between_changes() {
+    const std::size_t victim = draw_follower();
+    const std::uint64_t process = world_.machine(victim).process_start();
     const Membership usual = world_.usual_membership(victim);
     world_.change_member(victim, usual);
     world_.change_member(victim, Membership::none);
     world_.run_for(microseconds(50));
     world_.change_member(victim, usual);
+    expect_exit(victim, process);
   }
 
   [[nodiscard]] Duration reap_timeout(std::size_t member) const {
@@ -114,17 +190,11 @@ class RemovalDrill : public Drill {
   // The reap oracle judges this and the next variant.
   void lose_probe_replies() {
     const std::size_t member = draw_follower();
-    const auto deliver = std::make_shared<SimNetwork::Deliver>();
-    *deliver = world_.network().on_deliver(
-        [deliver, member](std::size_t from, std::size_t to, std::string bytes, std::uint64_t id) {
-          if (from == member) {
-            const auto frame = wire::decode_frame(bytes);
-            if (frame && std::holds_alternative<wire::ProbeReply>(frame->body)) return;
-          }
-          (*deliver)(from, to, std::move(bytes), id);
-        });
-    world_.run_for(reap_timeout(member) + reap_delay_max());
-    world_.network().on_deliver(std::move(*deliver));
+    const auto is_probe_reply = [&](std::size_t, const wire::Frame& frame) {
+      return frame.from.value == name_of(member) &&
+             std::holds_alternative<wire::ProbeReply>(frame.body);
+    };
+    while_losing(is_probe_reply, [&] { world_.run_for(reap_timeout(member) + reap_delay_max()); });
   }
 
   // The leader changes twice, often between two of its checks, shortly before the timeout ends.

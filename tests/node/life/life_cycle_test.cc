@@ -1,8 +1,10 @@
 // The life cycle in a simulated cluster. The World's LifeOracle watches every test.
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 
 #include "base/bugs.h"
@@ -116,6 +118,55 @@ TEST_F(LifeCycle, a_removed_node_stops_if_it_is_told_to) {
   ASSERT_TRUE(exits(follower)) << violation();
   EXPECT_EQ(world->seen(Sign::removal_stop), 1u);
   EXPECT_TRUE(world->life_oracle().last_stop(follower).status);
+}
+
+class Rejoining : public LifeCycle {
+ protected:
+  // Removes n3 as soon as it is ready after a restart, and returns whether it is a member later.
+  bool rejoins_after_removal() {
+    begin(3);
+    SimNetwork::Deliver deliver;
+    deliver = world->network().on_deliver(
+        [&](std::size_t from, std::size_t to, std::string bytes, std::uint64_t id) {
+          const auto frame = wire::decode_frame(bytes);
+          const auto* reply = frame ? std::get_if<wire::JoinReply>(&frame->body) : nullptr;
+          if (reply == nullptr || reply->answer != wire::JoinReply::Answer::joined)
+            deliver(from, to, std::move(bytes), id);
+        });
+    world->crash(2, {}, std::nullopt);
+    world->start_machine(2);
+    EXPECT_TRUE(
+        world->run_until([&] { return world->machine(2).node().status().ready; }, seconds(10)));
+    world->remove_member(2);
+    world->run_for(seconds(10));
+    world->network().on_deliver(std::move(deliver));
+    return is_member("n3");
+  }
+  bool is_member(const std::string& name) {
+    const raft::Core& core = world->machine(world->leader().value()).node().core();
+    return core.membership().find(NodeId{name}) != nullptr;
+  }
+};
+
+TEST_F(Rejoining, a_node_that_was_ready_stays_out_after_its_removal) {
+  EXPECT_FALSE(rejoins_after_removal());
+  switch_bug_on(bug_named("ready_node_rejoins"));
+  EXPECT_TRUE(rejoins_after_removal());
+}
+
+TEST_F(Rejoining, a_stopping_node_does_not_ask_to_be_added_again) {
+  Swarm swarm = calm_swarm();
+  swarm.life.shutdown_delay = seconds(5);
+  begin(swarm, 1);
+  world->crash(2, {}, std::nullopt);
+  world->remove_member(2);
+  world->run_for(seconds(1));
+  ASSERT_FALSE(is_member("n3"));
+  world->start_machine(2);
+  world->run_for(milliseconds(20));
+  world->stop(2, false, std::nullopt);
+  ASSERT_TRUE(exits(2)) << violation();
+  EXPECT_FALSE(is_member("n3"));
 }
 
 }  // namespace THIS_FILE
