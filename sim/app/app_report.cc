@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <ranges>
 
+#include "base/duration.h"
 #include "base/hash.h"
 #include "sim/app/advice.h"
 #include "sim/app/clients/race.h"
@@ -143,6 +144,24 @@ void explain_requests(Session& session, const Journal& journal, AppRun& run) {
     run.marked_requests.insert(request.id);
 }
 
+// Says where real time had a part in the run.
+void add_timing(const ScheduleSummary& schedule, std::vector<std::string>& lines) {
+  std::vector<std::string> pauses;
+  pauses.reserve(schedule.real_pauses.size());
+  for (const Duration length : schedule.real_pauses) pauses.push_back(to_string(length));
+  if (!pauses.empty())
+    add_labelled("timing:",
+                 fmt::format("pause_client also held all requests for {} of real time. A replay "
+                             "repeats that, but not the readings of the application's clock.",
+                             fmt::join(pauses, " and ")),
+                 lines);
+  if (schedule.has_timed_out)
+    add_labelled("timing:",
+                 "A client closed its connection while the simulator held its request. If the "
+                 "test cannot bear such a timeout, lower --sleep-limit and --pause-limit.",
+                 lines);
+}
+
 std::string test_text(const NamedTest& test) {
   if (!test.has_failed) return test.name + " had not ended";
   return test.name + (test.error.empty() ? " failed" : " failed: " + test.error);
@@ -222,6 +241,10 @@ std::string app_report(const AppRun& run, const ShrinkNotes& notes, std::string_
                                 holds > 0 ? counted(holds, "late response") + " and " : "",
                                 switches_text(count_switches(run.schedule.order)),
                                 notes.order.empty() ? "" : ", ", notes.order));
+  if (notes.has_reached_limit)
+    add_labelled("limit:", "shrinking stopped at --shrink-limit, so a smaller failure may exist",
+                 lines);
+  add_timing(run.schedule, lines);
   if (!run.schedule.divergence.empty())
     lines.push_back(fmt::format("{}: {}", kDivergedHeading, run.schedule.divergence));
   lines.insert(lines.end(), run.race_lines.begin(), run.race_lines.end());

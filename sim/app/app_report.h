@@ -65,6 +65,7 @@ struct AppRun {
 struct ShrinkNotes {
   std::string faults = {};
   std::string order = {};
+  bool has_reached_limit = false;
 };
 
 // The session's own violation takes precedence over `of_command`.

@@ -65,8 +65,7 @@ class FaultShrinker {
     if (after >= before)
       return out_of_time_ ? "not shrunk within --shrink-limit"
                           : "and the failure does not happen with fewer";
-    return fmt::format("shrunk from {}{}", before,
-                       out_of_time_ ? " until --shrink-limit was reached" : "");
+    return fmt::format("shrunk from {}", before);
   }
 
   bool drop_faults() {
@@ -132,6 +131,7 @@ class FaultShrinker {
   }
 
   ShrunkRun finish(ShrinkNotes notes) {
+    notes.has_reached_limit = out_of_time_;
     return {.run = std::move(best_), .notes = std::move(notes)};
   }
 

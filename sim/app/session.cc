@@ -218,7 +218,8 @@ void Session::finish(std::uint64_t id) {
   if (!world_.machine(record.node).running() && !call.response)
     record.result = "no response, the node is down";
   streams_.finish(record);
-  if (record.is_hrana && (record.outcome != check::Outcome::ok || is_late)) abandon_transaction();
+  if (record.is_hrana && !record.is_lookup && (record.outcome != check::Outcome::ok || is_late))
+    abandon_transaction();
   if (!is_late) count_outcome(record);
   trace_request(record);
   if (options_.on_finished) options_.on_finished(record);
@@ -254,6 +255,8 @@ void Session::forget_clients() {
 void Session::count_outcome(const RequestRecord& record) {
   Client& client = clients_[record.client];
   client.last_failed = record.outcome != check::Outcome::ok;
+  // A lookup is no attempt at the application's work.
+  if (record.is_lookup) return;
   has_new_failure_ = has_new_failure_ || client.last_failed;
   budget_.count(record);
   if (client.last_failed && record.turn > 0 && record.turn <= kOrderRequestsMax &&

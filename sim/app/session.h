@@ -66,7 +66,7 @@ class Session {
   // Forms the cluster.
   explicit Session(SessionOptions options);
 
-  // What submit() needs to know of a request. The caller adds `client` and `turn`.
+  // What submit() needs to know of a request. The caller adds `client`, `turn` and `invites_pause`.
   [[nodiscard]] RequestRecord describe(std::size_t node, const api::Request& request) const;
   // Returns the request's ID. `reply` is called once, in this call or in a later one that lets time
   // pass. If no other request is open, a pause in virtual time comes first. If the response begins
@@ -200,6 +200,7 @@ class Session {
   unsigned drawn_kills_ = 0;
   bool has_several_clients_ = false;
   unsigned drawn_delays_ = 0;
+  unsigned aimed_pauses_ = 0;
   std::deque<LateRequest> late_;
   RetryBudget budget_;
   Streams streams_;

@@ -19,6 +19,7 @@ constexpr std::uint64_t kOvertakenByMax = 3;
 // With more on their way, the oldest arrives at once.
 constexpr std::size_t kLateRequestsMax = 16;
 constexpr unsigned kHalvingsMax = 32;
+constexpr unsigned kAimedPausesMax = 3;       // In one run.
 constexpr std::uint64_t kOrderOnlySeeds = 2;  // One in so many.
 
 // Empty for a fault that acts on a node at once.
@@ -95,7 +96,11 @@ std::optional<AppFault> Session::fault_for(const RequestRecord& record) {
   for (const ClientFault& each : choice.of_clients)
     if (each.client == client && each.fault.place == record.own_place) return each.fault;
   has_several_clients_ = has_several_clients_ || client > 1;
-  const auto fault = choice.at(options_.seed, place_);
+  auto fault = choice.at(options_.seed, place_);
+  if (!fault && record.invites_pause && aimed_pauses_ < kAimedPausesMax) {
+    fault = choice.aimed_pause(options_.seed, place_);
+    aimed_pauses_ += fault ? 1 : 0;
+  }
   if (!fault || std::ranges::count(choice.listed, *fault) > 0) return fault;
   // Faults and their retries can hide a narrow race, so some seeds explore only the order.
   if (has_several_clients_ && options_.seed % kOrderOnlySeeds == 0 &&

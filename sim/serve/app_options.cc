@@ -36,12 +36,12 @@ constexpr std::uint64_t kSeedMax = INT64_MAX;
 constexpr auto kValueFlags =
     std::to_array<std::string_view>({"--seed", "--nodes", "--port", "--faults", "--invariant",
                                      "--invariants", "--clock", "--start-time", "--delay-limit"});
-constexpr auto kTestValueFlags =
-    std::to_array<std::string_view>({"--seeds", "--jobs", "--timeout", "--shrink-limit", "--junit",
-                                     "--report", "--order", "--check"});
-constexpr auto kReplayedFlags =
-    std::to_array<std::string_view>({"--nodes", "--port", "--invariant", "--invariants", "--clock",
-                                     "--start-time", "--timeout", "--delay-limit", "--check"});
+constexpr auto kTestValueFlags = std::to_array<std::string_view>(
+    {"--seeds", "--jobs", "--timeout", "--shrink-limit", "--junit", "--report", "--order",
+     "--check", "--sleep-limit", "--pause-limit"});
+constexpr auto kReplayedFlags = std::to_array<std::string_view>(
+    {"--nodes", "--port", "--invariant", "--invariants", "--clock", "--start-time", "--timeout",
+     "--delay-limit", "--check", "--sleep-limit", "--pause-limit"});
 
 template <class Number>
 Status read_number(std::string_view text, std::uint64_t min, std::uint64_t max, Number& number) {
@@ -50,6 +50,19 @@ Status read_number(std::string_view text, std::uint64_t min, std::uint64_t max, 
   if (problem != std::errc{} || end != text.data() + text.size() || value < min || value > max)
     return fail(Errc::invalid, fmt::format("expected a number from {} to {}", min, max));
   number = static_cast<Number>(value);
+  return {};
+}
+
+// A bare number means seconds.
+Status read_duration(std::string_view text, Duration min, Duration max, Duration& duration) {
+  std::int64_t count = 0;
+  const Result<Duration> value =
+      read_number(text, 0, kSecondsMax, count) ? Duration(seconds(count)) : parse_duration(text);
+  if (!value || *value < min || *value > max)
+    return fail(Errc::invalid,
+                fmt::format("expected a duration such as 500ms, 15s or 2m, from {} to {}",
+                            to_string(min), to_string(max)));
+  duration = *value;
   return {};
 }
 
@@ -118,8 +131,13 @@ Status set_app_flag(std::string_view name, std::string& value, AppOptions& optio
   if (name == "--nodes") return read_number(value, 1, kAppNodesMax, options.nodes);
   if (name == "--port") return read_number(value, 1, kPortMax, options.port);
   if (name == "--jobs") return read_number(value, 1, kJobsMax, options.jobs);
-  if (name == "--timeout") return read_number(value, 1, kSecondsMax, options.timeout_s);
-  if (name == "--shrink-limit") return read_number(value, 0, kSecondsMax, options.shrink_limit_s);
+  const Duration longest = seconds(kSecondsMax);
+  if (name == "--timeout") return read_duration(value, milliseconds(1), longest, options.timeout);
+  if (name == "--shrink-limit") return read_duration(value, {}, longest, options.shrink_limit);
+  for (const auto& [flag, limit] : {std::pair("--delay-limit", &options.delay_limit),
+                                    {"--sleep-limit", &options.sleep_limit},
+                                    {"--pause-limit", &options.pause_limit}})
+    if (name == flag) return read_duration(value, {}, kAppFaultLengthMax, *limit);
   if (name == "--junit" || name == "--report") {
     if (value.empty()) return fail(Errc::invalid, "expected a file name");
     (name == "--junit" ? options.junit : options.report) = value;
@@ -134,13 +152,6 @@ Status set_app_flag(std::string_view name, std::string& value, AppOptions& optio
   if (name == "--order") {
     TRY_ASSIGN(options.order, parse_order(value));
     options.order_flag = value;
-    return {};
-  }
-  if (name == "--delay-limit") {
-    const auto limit = parse_duration(value);
-    if (!limit || *limit < Duration::zero() || *limit > kAppFaultLengthMax)
-      return fail(Errc::invalid, "expected a duration such as 500ms, of at most 24h");
-    options.delay_limit = *limit;
     return {};
   }
   if (name == "--faults") options.faults = value;
@@ -317,8 +328,13 @@ the order of the lowest failing seed are shrunk, and reported with advice and a 
   --order ORDER          how concurrent requests are ordered: seed (default), serial, arrival, or
                          as in a replay command, such as 1x3,2,1x2 or 1h,2,1d
   --fail-fast            stop at the first failing seed
-  --timeout S            fail a seed if COMMAND runs for more than S seconds (default 60)
-  --shrink-limit S       begin no run for shrinking after S seconds (default 60); 0 turns it off
+  --timeout TIME         fail a seed if COMMAND runs for longer (default 60s); a TIME is a
+                         duration such as 500ms or 2m, or a number of seconds
+  --shrink-limit TIME    begin no run for shrinking after this long (default 60s); 0 turns it off
+  --sleep-limit TIME     hold a request for at most this long, so that threads that sleep or
+                         compute can race with it (default 1.5s); 0 turns it off
+  --pause-limit TIME     let this much of a pause_client fault pass in real time too, at most
+                         twice in a run, for leases on the application's clock (default 2s)
   --json                 print the results as one JSON document instead of text
   --junit FILE           write the results to FILE as JUnit XML, with one test case per seed
   --report FILE          write an HTML timeline of the shrunk failure, or else of the last seed

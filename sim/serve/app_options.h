@@ -33,8 +33,10 @@ struct AppOptions {
   std::vector<std::string> command;
   std::string check;  // A shell command, or empty.
   unsigned jobs = 1;
-  unsigned timeout_s = 60;
-  unsigned shrink_limit_s = 60;
+  Duration timeout = seconds(60);
+  Duration shrink_limit = seconds(60);
+  Duration sleep_limit = ScheduleOptions().sleep_limit;
+  Duration pause_limit = ScheduleOptions().pause_limit;
   bool fail_fast = false;
   bool json = false;
   std::string junit;

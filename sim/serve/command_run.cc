@@ -31,7 +31,10 @@ class CommandRun {
       : options_(options),
         variables_(ports.environment(session.options().seed)),
         session_(session),
-        scheduler_(session, {.order = std::move(order), .delay_limit = options.delay_limit}),
+        scheduler_(session, {.order = std::move(order),
+                             .delay_limit = options.delay_limit,
+                             .sleep_limit = options.sleep_limit,
+                             .pause_limit = options.pause_limit}),
         front_(ports, session, scheduler_) {}
   CommandRun(const CommandRun&) = delete;
   CommandRun& operator=(const CommandRun&) = delete;
@@ -82,8 +85,7 @@ class CommandRun {
 
   // What ordering costs is not the command's fault, and extends the timeout to at most twice.
   [[nodiscard]] bool is_past(Duration deadline) const {
-    return real_now() >=
-           deadline + std::min<Duration>(front_.ordering_overhead(), seconds(options_.timeout_s));
+    return real_now() >= deadline + std::min(front_.ordering_overhead(), options_.timeout);
   }
 
   // Returns what ChildProcess::poll() did, once the command has ended or must be killed.
@@ -106,7 +108,7 @@ class CommandRun {
 
   Result<std::optional<Violation>> run_to_end(const std::vector<std::string>& command,
                                               std::string_view what, std::string_view rule) {
-    const Duration deadline = real_now() + std::chrono::seconds(options_.timeout_s);
+    const Duration deadline = real_now() + options_.timeout;
     std::optional<std::string> end;
     for (unsigned start = 1;; ++start) {
       TRY_ASSIGN(end, serve(command, start, deadline));
@@ -118,7 +120,7 @@ class CommandRun {
     if (!end)
       return Violation{std::string(kCommandTimedOut),
                        fmt::format("the {} was still running after {} s of real time (--timeout)",
-                                   what, options_.timeout_s),
+                                   what, std::chrono::duration<double>(options_.timeout).count()),
                        ended_at};
     session_.heal();
     session_.deliver_late_requests();

@@ -1,30 +1,16 @@
 #include "sim/serve/process_tree.h"
 
 #include <dirent.h>
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
 
-#include <algorithm>
-#include <array>
 #include <charconv>
 #include <memory>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "sim/serve/descriptor.h"
-
 namespace lockstep::sim {
 namespace {
-
-// Empty if the thread has ended, or the kernel has no such file.
-std::string read_proc_file(const std::string& path) {
-  const Descriptor file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
-  std::array<char, 4'096> buffer;
-  const ssize_t count = file.get() < 0 ? 0 : ::read(file.get(), buffer.data(), buffer.size());
-  return {buffer.data(), static_cast<std::size_t>(std::max<ssize_t>(count, 0))};
-}
 
 // A thread that waits for the disk continues by itself, like one that waits for a CPU.
 bool can_run(const std::string& thread) {
@@ -47,6 +33,7 @@ std::vector<pid_t> children_of(const std::string& thread) {
 void ProcessTree::watch(pid_t root) {
   processes_ = {root};
   threads_.clear();
+  blocked_.clear();
   last_running_.clear();
 }
 
@@ -81,7 +68,7 @@ ProcessTree::Threads ProcessTree::scan() {
 
 // The states are read one after another, so a thread could wake one that was read before it and
 // then fall asleep. The scans before and after show that no thread has run in between.
-bool ProcessTree::is_blocked() {
+bool ProcessTree::is_blocked(Duration now) {
   if (!last_running_.empty() && can_run(last_running_)) return false;
   threads_ = scan();
   for (const auto& [thread, counters] : threads_) {
@@ -90,13 +77,22 @@ bool ProcessTree::is_blocked() {
     return false;
   }
   last_running_.clear();
-  return scan() == threads_;
+  std::map<std::string, Blocked> blocked;
+  for (const auto& [thread, counters] : threads_) {
+    const auto known = blocked_.find(thread);
+    const bool is_same =
+        !counters.empty() && known != blocked_.end() && known->second.counters == counters;
+    blocked[thread] = {counters, is_same ? known->second.timers : timers_of(thread, now)};
+  }
+  if (scan() != threads_) return false;
+  blocked_ = std::move(blocked);
+  return true;
 }
 
-bool ProcessTree::has_sleeper() const {
-  return std::ranges::any_of(threads_, [](const auto& each) {
-    return read_proc_file(each.first + "/wchan").contains("nanosleep");
-  });
+Timers ProcessTree::timers() const {
+  Timers all;
+  for (const auto& [thread, each] : blocked_) all.merge(each.timers);
+  return all;
 }
 
 Duration ProcessTree::cpu_time() {

@@ -11,6 +11,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "sim/serve/thread_timers.h"
 
 namespace lockstep::sim {
 
@@ -19,10 +20,10 @@ class ProcessTree {
   // Follows this process from now on, and no other.
   void watch(pid_t root);
 
-  // There was a moment during this call at which no thread could run.
-  bool is_blocked();
-  // A thread is in sleep(), as opposed to waiting for a socket, a lock or another thread.
-  [[nodiscard]] bool has_sleeper() const;
+  // There was a moment during this call at which no thread could run. `now` is the real time.
+  bool is_blocked(Duration now);
+  // Of all threads, at the last such moment.
+  [[nodiscard]] Timers timers() const;
   // The CPU time of the threads that exist now.
   Duration cpu_time();
   // Of the last scan.
@@ -31,11 +32,16 @@ class ProcessTree {
  private:
   // For each thread's directory, its counters of CPU time and time slices.
   using Threads = std::map<std::string, std::string>;
+  struct Blocked {
+    std::string counters;  // While they stay the same, the thread is in the same system call.
+    Timers timers;
+  };
   Threads scan();
 
   // A process stays here when its parent exits, although it is no descendant any more.
   std::set<pid_t> processes_;
   Threads threads_;
+  std::map<std::string, Blocked> blocked_;
   std::string last_running_;  // This thread is the most likely to be running still.
 };
 

@@ -39,6 +39,13 @@ constexpr std::string_view kNoVerdict = "no verdict";
 
 // In a worker's warnings, this key has the divergence of a replay. The others are of faults.
 constexpr std::size_t kDivergenceWarning = SIZE_MAX;
+// This key only says that the seed's run had concurrent clients.
+constexpr std::size_t kConcurrentMark = SIZE_MAX - 1;
+constexpr std::string_view kNoOverlapWarning =
+    "no two clients ever had requests at the same time, so no race was tested. If the command has "
+    "concurrent clients, look for a lock or a pool of one connection that serializes them, or "
+    "raise --sleep-limit for clients that start late";
+constexpr auto kProgressInterval = std::chrono::seconds(10);
 // Enough for every numbering of three clients.
 constexpr unsigned kPermutationsMax = 6;
 
@@ -80,7 +87,7 @@ boost::json::object race_json(const RaceReport& report) {
   for (const auto& [role, request] : report.requests)
     race[role] = boost::json::object{{"client", request.client},
                                      {"request", place_text(*request.place)},
-                                     {"sql", check::printable(request.sql)}};
+                                     {"sql", check::printable(request_sql(request))}};
   return race;
 }
 
@@ -91,7 +98,9 @@ class TestCommand {
     sweep_.last_seed = options.last_seed;
     sweep_.single = options.first_seed == options.last_seed;
     sweep_.jobs = options.jobs;
-    sweep_.limit_s = options.timeout_s * (options.check.empty() ? 2 : 4) + kWorkerMarginS;
+    const auto timeout_s =
+        static_cast<unsigned>(std::chrono::ceil<seconds>(options.timeout).count());
+    sweep_.limit_s = timeout_s * (options.check.empty() ? 2 : 4) + kWorkerMarginS;
     sweep_.run_instead = [this](std::uint64_t seed, const RunOptions&) { return run_seed(seed); };
     sweep_.replay_instead = [this](std::uint64_t seed) { return replay_of(seed); };
   }
@@ -107,12 +116,15 @@ class TestCommand {
     TRY(error_);
     if (const auto diverged = results_.totals.warnings.extract(kDivergenceWarning))
       fmt::print(stderr, "lockstep-sim: warning: {}: {}\n", kDivergedHeading, diverged.mapped());
+    if (lacks_overlap() && !options_.json)
+      fmt::print(stderr, "lockstep-sim: warning: {}\n", kNoOverlapWarning);
     print_warnings(kUnusedFaultsHeading, results_.totals.warnings);
     if (!results_.failed.empty())
       TRY(explain_lowest_failure());
     else if (!options_.report.empty())
       TRY(write_page_of_last_seed());
     fmt::print("{}", options_.json ? json() : text());
+    for (const auto& [seed, test] : tests_) results_.failed.at(seed).test = test;
     if (!options_.junit.empty())
       TRY(write_output_file("--junit", options_.junit, results_junit(results_, sweep_)));
     return results_.ok() ? 0 : 1;
@@ -141,6 +153,7 @@ class TestCommand {
     report.violation = run->violation;
     if (!run->schedule.divergence.empty())
       report.warnings[kDivergenceWarning] = run->schedule.divergence;
+    if (run->schedule.clients > 1) report.warnings[kConcurrentMark] = "concurrent";
     if (!run->violation) return report;
     const Recording recording = recording_of(*run);
     report.diagnosis =
@@ -150,6 +163,19 @@ class TestCommand {
     return report;
   }
 
+  [[nodiscard]] bool lacks_overlap() const {
+    return !sweep_.single && results_.ok() && concurrent_seeds_ == 0 &&
+           options_.order.kind == OrderChoice::Kind::seed;
+  }
+
+  // Prints `text` if nothing has shown progress for kProgressInterval.
+  void show_progress(const std::string& text) {
+    const auto now = WallClock::now();
+    if (options_.json || options_.verbose || now - progress_at_ < kProgressInterval) return;
+    progress_at_ = now;
+    fmt::print(stderr, "lockstep-sim: after {} s: {}\n", (now - began_) / seconds(1), text);
+  }
+
   // Returns whether the sweep continues.
   bool take(const SeedReport& report) {
     if (report.violation && report.violation->rule == kNoVerdict) {
@@ -157,6 +183,11 @@ class TestCommand {
       return false;
     }
     results_.totals.add(report);
+    concurrent_seeds_ += results_.totals.warnings.erase(kConcurrentMark);
+    if (report.seed != options_.last_seed)
+      show_progress(fmt::format("{} of {} seeds done, {} failed", results_.totals.seeds,
+                                options_.last_seed - options_.first_seed + 1,
+                                results_.failed.size() + (report.violation ? 1 : 0)));
     if (!report.violation) {
       results_.passed.push_back(report.seed);
       return true;
@@ -210,7 +241,19 @@ class TestCommand {
     FailedSeed& failed = results_.failed.begin()->second;
     if (crashed_.contains(seed)) return {};
     TRY_ASSIGN(AppRun again, repeat_failure(seed));
-    if (!again.violation || again.violation->rule != failed.violation.rule) {
+    const auto fails_alike = [&failed](const AppRun& run) {
+      return run.violation && run.violation->rule == failed.violation.rule;
+    };
+    // How often a client polls can depend on real time. The seed adapts to that; a recording does
+    // not.
+    if (!fails_alike(again) && !recordings_.at(seed).order.empty()) {
+      TRY_ASSIGN(AppRun from_seed, run_again(seed, options_.session.faults, options_.order));
+      if (fails_alike(from_seed)) {
+        again = std::move(from_seed);
+        permutation_ = 0;
+      }
+    }
+    if (!fails_alike(again)) {
       const std::string& divergence = again.schedule.divergence;
       failed.report.insert(
           0, fmt::format("A second run of this seed did not fail alike, so the application is not "
@@ -218,17 +261,22 @@ class TestCommand {
                          divergence.empty() ? "" : "It diverged: " + divergence + ".\n"));
       return write_page(again, "This page shows the second run.\n" + failed.report);
     }
-    const auto deadline = WallClock::now() + std::chrono::seconds(options_.shrink_limit_s);
+    const auto deadline = WallClock::now() + options_.shrink_limit;
+    unsigned trials = 0;
     const auto trial = [&](const std::vector<ClientFault>& faults,
                            const std::optional<Order>& order) -> std::optional<AppRun> {
       if (WallClock::now() >= deadline) return std::nullopt;
+      show_progress(fmt::format("shrinking seed {}, run {}", seed, ++trials));
       OrderChoice choice = options_.order;
       if (order) choice.order = *order;
       if (order || choice.kind == OrderChoice::Kind::replay) choice.kind = OrderChoice::Kind::trial;
       choice.permutation = permutation_;
       return run_again(seed, {.of_clients = faults}, std::move(choice)).value_or(AppRun{});
     };
-    const ShrunkRun shrunk = shrink_faults(std::move(again), trial);
+    ShrunkRun shrunk = shrink_faults(std::move(again), trial);
+    if (options_.shrink_limit == Duration::zero()) shrunk.notes.has_reached_limit = false;
+    has_reached_limit_ = shrunk.notes.has_reached_limit;
+    has_trials_ = trials > 0;
     shrunk_ = shrunk.run;
     if (shrunk.run.has_all_faults)
       recordings_[seed] = {.faults = faults_text(shrunk.run.faults),
@@ -274,7 +322,12 @@ class TestCommand {
         "{} of {} passed, with {} and {} in {} s of virtual time\n", results_.passed.size(),
         counted(totals.seeds, "seed"), counted(requests(), "request"),
         counted(totals.strikes, "fault"), totals.virtual_time / seconds(1));
-    return results_.failed.empty() ? summary : summary + results_.failed.begin()->second.report;
+    if (results_.failed.empty()) return summary;
+    // The report's first line resembles the one that the sweep has printed for that seed.
+    const std::string label =
+        fmt::format("\nreport of the {}{}:\n", sweep_.single ? "failure" : "lowest failing seed",
+                    has_trials_ ? ", after shrinking" : "");
+    return summary + label + results_.failed.begin()->second.report;
   }
 
   // The document of an ordinary sweep, with the requests, each failure's test, and the shrunk
@@ -282,6 +335,8 @@ class TestCommand {
   [[nodiscard]] std::string json() const {
     boost::json::object document = boost::json::parse(results_json(results_, sweep_)).as_object();
     document["requests"] = requests();
+    document["concurrent_seeds"] = concurrent_seeds_;
+    if (lacks_overlap()) document["warnings"].as_array().emplace_back(kNoOverlapWarning);
     for (boost::json::value& failure : document["failures"].as_array())
       if (const auto test = tests_.find(failure.at("seed").to_number<std::uint64_t>());
           test != tests_.end())
@@ -291,6 +346,7 @@ class TestCommand {
       // Every release accepts this spelling for --faults.
       failure["faults"] = hyphenated(faults_text(shrunk_->faults));
       failure["advice"] = boost::json::array(shrunk_->advice.begin(), shrunk_->advice.end());
+      failure["shrink_limit_reached"] = has_reached_limit_;
       if (shrunk_->is_concurrent()) failure["order"] = order_text(shrunk_->schedule.order);
       if (shrunk_->race) failure["race"] = race_json(*shrunk_->race);
       if (shrunk_->late_response) failure["late_response"] = race_json(*shrunk_->late_response);
@@ -307,6 +363,11 @@ class TestCommand {
   std::map<std::uint64_t, std::string> tests_;     // The failing test of each seed that names one.
   unsigned permutation_ = 0;                       // With which the failure was repeated.
   std::optional<AppRun> shrunk_;
+  bool has_trials_ = false;         // Shrinking has run the command.
+  bool has_reached_limit_ = false;  // It ended at --shrink-limit.
+  std::uint64_t concurrent_seeds_ = 0;
+  const WallClock::time_point began_ = WallClock::now();
+  WallClock::time_point progress_at_ = began_;
 };
 
 }  // namespace

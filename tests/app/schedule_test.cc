@@ -79,6 +79,15 @@ TEST(Strategy, no_client_starves) {
   EXPECT_EQ(std::ranges::find(order, 2U) - order.begin(), kPassedOverMax);
 }
 
+TEST(Strategy, a_client_that_stood_still_in_real_time_goes_after_one_that_paused_later) {
+  Strategy strategy(1, Strategy::Method::serial);
+  strategy.demote(1, true);
+  strategy.demote(2, false);
+  const RequestRecord holder = request_of(1, "UPDATE t SET n = 1");
+  const RequestRecord contender = request_of(2, "UPDATE lease SET owner = 2");
+  EXPECT_EQ(strategy.choose(std::array{&holder, &contender}), 2U);
+}
+
 TEST(Strategy, a_client_that_polls_yields) {
   EXPECT_EQ(play(Strategy(1, Strategy::Method::serial),
                  {Script(3, "SELECT done FROM t"), {"UPDATE t SET done = 1"}}),
@@ -138,6 +147,21 @@ TEST(ClientNames, identical_first_requests_are_a_tie_that_can_be_permuted) {
   ClientNames names(1);
   EXPECT_EQ(assign(names, {"SELECT 1", "SELECT 1"}), (Clients{2, 1}));
   EXPECT_EQ(names.largest_tie(), 2U);
+}
+
+TEST(ClientNames, a_client_that_was_left_asleep_is_known_by_its_connection) {
+  ClientNames names;
+  const auto client_on = [&names](std::uint64_t connection) {
+    RequestRecord request = request_of(0, "SELECT 1");
+    names.assign({{.request = &request, .connection = connection}});
+    return request.client;
+  };
+  ASSERT_EQ(client_on(10), 1U);
+  ASSERT_EQ(client_on(20), 2U);
+  names.release(1, false);
+  names.leave_asleep();
+  names.release(2, false);
+  EXPECT_EQ(client_on(10), 1U);
 }
 
 TEST(ClientNames, the_request_after_a_response_is_the_same_clients) {

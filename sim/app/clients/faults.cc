@@ -23,6 +23,13 @@ constexpr auto kFaultIntervals = std::to_array<std::uint64_t>({4, 10, 25});
 // In seconds. They exceed the usual lengths of a lease.
 constexpr auto kPauseLengths = std::to_array<std::int64_t>({2, 12, 35, 70});
 
+// A seed aims a pause at one in so many of the requests that invite one.
+constexpr auto kAimedPauseIntervals = std::to_array<std::uint64_t>({2, 3, 10});
+
+Duration draw_pause(Rng& rng) {
+  return seconds(kPauseLengths.at(rng.below(kPauseLengths.size())));
+}
+
 bool read_positive(std::string_view text, std::uint64_t& value) {
   const auto [end, problem] = std::from_chars(text.data(), text.data() + text.size(), value);
   return problem == std::errc{} && end == text.data() + text.size() && value > 0;
@@ -151,9 +158,18 @@ std::optional<AppFault> FaultChoice::at(std::uint64_t seed, RequestPlace place) 
   if (!rng.chance(1, interval)) return std::nullopt;
   AppFault fault{.kind = drawn[rng.below(drawn.size())], .place = place};
   if (is_node_fault(fault.kind)) fault.length = milliseconds(100 * rng.between(1, 20));
-  if (fault.kind == AppFaultKind::pause_client)
-    fault.length = seconds(kPauseLengths.at(rng.below(kPauseLengths.size())));
+  if (fault.kind == AppFaultKind::pause_client) fault.length = draw_pause(rng);
   return fault;
+}
+
+std::optional<AppFault> FaultChoice::aimed_pause(std::uint64_t seed, RequestPlace place) const {
+  if (std::ranges::count(kinds, AppFaultKind::pause_client) == 0) return std::nullopt;
+  const Rng of_seed = Rng(seed).derive("aimed pauses");
+  const std::uint64_t interval =
+      kAimedPauseIntervals.at(of_seed.derive("interval").below(kAimedPauseIntervals.size()));
+  Rng rng = of_seed.derive("step", place.step).derive("attempt", place.attempt);
+  if (!rng.chance(1, interval)) return std::nullopt;
+  return AppFault{.kind = AppFaultKind::pause_client, .place = place, .length = draw_pause(rng)};
 }
 
 Result<FaultChoice> parse_faults(std::string_view text) {

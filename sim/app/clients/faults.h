@@ -80,6 +80,8 @@ struct FaultChoice {
   [[nodiscard]] bool may_kill_application() const;
   // The same seed and place always give the same fault.
   [[nodiscard]] std::optional<AppFault> at(std::uint64_t seed, RequestPlace place) const;
+  // A further draw, of pause_client only, for a request after which a pause could matter.
+  [[nodiscard]] std::optional<AppFault> aimed_pause(std::uint64_t seed, RequestPlace place) const;
 };
 // Reads the value of --faults: "none", or a list of "all", kinds, and faults with their places.
 Result<FaultChoice> parse_faults(std::string_view text);

@@ -24,6 +24,7 @@ namespace {
 
 constexpr std::size_t kSqlBytesShown = 70;
 constexpr std::size_t kValueBytesShown = 30;
+constexpr std::size_t kArgumentBytesShown = 60;
 constexpr std::size_t kResultBytesShown = 60;
 // The errors of a whole request are short, so longer responses are not searched for them.
 constexpr std::size_t kErrorResponseBytesMax = 16U << 10U;
@@ -139,9 +140,40 @@ bool is_preamble(std::string_view sql) {
   return sql.empty() || keyword == "BEGIN" || keyword == "PRAGMA" || keyword == "SAVEPOINT";
 }
 
+api::hrana::Endpoint hrana_endpoint(std::string_view path) {
+  using api::hrana::Endpoint;
+  if (path == "/v3/cursor") return Endpoint::cursor;
+  if (path == "/v1/execute") return Endpoint::v1_execute;
+  return path == "/v1/batch" ? Endpoint::v1_batch : Endpoint::pipeline;
+}
+
+// Of the first statement that is no preamble. A long request is not parsed, but only searched.
+std::string hrana_arguments(const std::string& body, std::string_view path) {
+  if (body.size() > kQueryBodyBytesMax) return hrana_values(body);
+  const auto pipeline = api::hrana::parse_pipeline(body, hrana_endpoint(path));
+  if (!pipeline || pipeline->uses_stored_sql) return hrana_values(body);
+  for (const api::hrana::Operation& operation : pipeline->operations) {
+    for (const api::hrana::Step& step : operation.steps) {
+      if (is_preamble(wire::first_sql_of(step.command))) continue;
+      const auto command = wire::decode_command(step.command);
+      if (!command || command->statements.empty()) return "";
+      std::vector<std::string> values;
+      for (const wire::Parameter& parameter : command->statements.front().parameters)
+        values.push_back(std::visit(ValueText{}, parameter.value));
+      return on_one_line(fmt::format("{}", fmt::join(values, ", ")), kArgumentBytesShown);
+    }
+  }
+  return "";
+}
+
+bool has_member(std::string_view json, std::string_view name) {
+  return skip_to_member(json, name);
+}
+
 void describe_hrana(std::string_view body, RequestRecord& record) {
-  record.arguments = hrana_values(body);
   record.baton = baton_in(body);
+  if (has_member(body, "sql") || has_member(body, "sql_id")) record.place.emplace();
+  record.is_lookup = !record.place && record.baton.empty();
   for (std::size_t i = 0; i < kStatementsScannedMax && skip_to_member(body, "sql"); ++i) {
     if (body.front() != '"') continue;
     std::string sql(string_after(body, ""));
@@ -185,12 +217,7 @@ void describe_queries(const api::Request& request, RequestRecord& record) {
         command_in(request, api::parse_params(target.raw_query).value_or(api::Params{}))};
     return;
   }
-  using api::hrana::Endpoint;
-  const Endpoint endpoint = target.path == "/v3/cursor"    ? Endpoint::cursor
-                            : target.path == "/v1/execute" ? Endpoint::v1_execute
-                            : target.path == "/v1/batch"   ? Endpoint::v1_batch
-                                                           : Endpoint::pipeline;
-  const auto pipeline = api::hrana::parse_pipeline(request.body, endpoint);
+  const auto pipeline = api::hrana::parse_pipeline(request.body, hrana_endpoint(target.path));
   if (!pipeline || pipeline->uses_stored_sql) return;
   for (const api::hrana::Operation& operation : pipeline->operations)
     for (const api::hrana::Step& step : operation.steps)
@@ -269,8 +296,11 @@ RequestRecord describe_request(const api::Request& request) {
       (path.starts_with("/v1/") || path.starts_with("/v2/") || path.starts_with("/v3/"));
   const bool has_statements = path.starts_with("/db/execute") || path.starts_with("/db/query") ||
                               path.starts_with("/db/request");
-  if (has_statements || record.is_hrana || path.starts_with("/db/load")) record.place.emplace();
-  if (record.is_hrana) describe_hrana(request.body, record);
+  if (has_statements || path.starts_with("/db/load")) record.place.emplace();
+  if (record.is_hrana) {
+    describe_hrana(request.body, record);
+    record.arguments = hrana_arguments(request.body, path);
+  }
   const auto [before, after] = around_baton(request.body, record.baton);
   record.content = hash64(after, hash64(before, hash64(request.target)));
   if (!has_statements) return record;
@@ -322,7 +352,7 @@ std::string request_line(const RequestRecord& record, bool shows_client) {
                   seconds_text(record.sent),
                   shows_client && record.turn > 0 ? fmt::format("client {} ", record.client) : "",
                   record.node + 1, record.route);
-  if (!record.sql.empty()) line += " " + record.sql;
+  if (!record.sql.empty()) line += " " + request_sql(record);
   line += " -> " + (record.outcome ? record.result : "in progress");
   if (record.late_copy_of > 0) line += ", arrived late";
   if (record.late_turn > 0) line += ", delivered late";

@@ -30,6 +30,7 @@ struct RequestRecord {
   std::string sql;    // The beginning of the first statement, with its values.
   std::string key;    // The Idempotency-Key.
   bool is_hrana = false;
+  bool is_lookup = false;  // Hrana without SQL or a baton, as when a driver looks for the leader.
   bool is_queued = false;
   bool is_local_read = false;  // It asks for level `none`.
   // Equal for requests with the same statements and values. For Hrana it is known only once the
@@ -46,7 +47,7 @@ struct RequestRecord {
   RequestPlace own_place;     // Like `place`, but among the requests of its client.
   std::uint64_t content = 0;  // A hash of its target and body, without the baton.
   SqlAccess access;
-  std::string arguments;  // The first values of a Hrana request.
+  std::string arguments;  // The first values of the statement in `sql`, if it is Hrana.
   // The statements of an ordered read as wire::Commands, unless they are long, and their time.
   std::vector<std::string> queries;
   WallTime wall_time{};
@@ -55,6 +56,7 @@ struct RequestRecord {
   std::uint64_t transaction = 0;   // The ID of the request that began its transaction, or 0.
   std::uint64_t late_copy_of = 0;  // It is this delayed request, which has now arrived.
 
+  bool invites_pause = false;  // Its client may hold a lease afterwards, while another one waits.
   std::optional<AppFault> fault;
   std::string fault_effect;  // What that did, as a phrase.
   bool is_fault_on_demand = false;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/time.h"
 
 namespace lockstep::sim {
 
@@ -44,7 +45,9 @@ struct ScheduleSummary {
   Order order = {};
   bool has_order = false;  // The requests were ordered, and not too many to record.
   std::size_t largest_tie = 1;
-  std::string divergence = {};  // Where a replay left its order; empty if it did not.
+  std::string divergence = {};             // Where a replay left its order; empty if it did not.
+  std::vector<Duration> real_pauses = {};  // The real time that pause_client faults took.
+  bool has_timed_out = false;              // A client gave up on a request that was held.
 };
 
 struct OrderChoice {

@@ -40,7 +40,13 @@ ClientId ClientNames::by_evidence(const Arrival& arrival, bool is_alone) const {
         return client.has_failed && !request.key.empty() && client.key == request.key;
       }))
     return retrying;
-  if (is_alone && is_expecting_) return released_;
+  if (is_alone && is_expecting_) {
+    const ClientId woken = first_that([&](const Client& client) {
+      return client.is_asleep && client.connection == arrival.connection;
+    });
+    const bool is_own_connection = clients_[released_ - 1].connection == arrival.connection;
+    return woken != 0 && !is_own_connection ? woken : released_;
+  }
   if (const ClientId retrying = first_that([&](const Client& client) {
         return client.has_failed && client.content == request.content;
       }))
@@ -116,6 +122,10 @@ void ClientNames::end_timeout(ClientId client) {
     clients_[client - 1].state = State::idle;
   else
     release(client, true);
+}
+
+void ClientNames::leave_asleep() {
+  if (std::exchange(is_expecting_, false)) clients_[released_ - 1].is_asleep = true;
 }
 
 void ClientNames::expect(ClientId client) {

@@ -36,6 +36,8 @@ class ClientNames {
   void end_timeout(ClientId client);
   // No request is expected any more as the effect of the last release.
   void stop_expecting() { is_expecting_ = false; }
+  // Likewise, but the expected client may still send one, probably on its last connection.
+  void leave_asleep();
   // The next request is expected from this client, if it is idle.
   void expect(ClientId client);
   // The application has been started again, so every client is idle.
@@ -60,6 +62,7 @@ class ClientNames {
     std::uint64_t connection = 0;
     std::uint64_t content = 0;
     std::string key = {};
+    bool is_asleep = false;
   };
   [[nodiscard]] ClientId by_evidence(const Arrival& arrival, bool is_alone) const;
   std::vector<ClientId> free_clients(std::size_t wanted);

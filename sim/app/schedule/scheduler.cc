@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/check.h"
@@ -13,6 +14,8 @@ namespace {
 // In real time. A request that is held for longer goes next, so that its client does not time out.
 constexpr Duration kHoldLimit = seconds(1);
 constexpr Duration kLivenessCheckAfter = milliseconds(500);
+// In one run. Further pauses take only virtual time.
+constexpr std::size_t kRealPausesMax = 2;
 
 Strategy strategy_for(std::uint64_t seed, OrderChoice::Kind kind) {
   return kind == OrderChoice::Kind::seed ? Strategy(seed)
@@ -27,7 +30,8 @@ Scheduler::Scheduler(Session& session, ScheduleOptions options)
       is_ordering_(options_.order.kind != OrderChoice::Kind::arrival),
       names_(options_.order.permutation),
       strategy_(strategy_for(session.options().seed, options_.order.kind)),
-      hold_limit_(kHoldLimit) {}
+      hold_limit_(kHoldLimit),
+      sleep_limit_(options_.sleep_limit) {}
 
 std::size_t Scheduler::count(State state) const {
   return static_cast<std::size_t>(std::ranges::count_if(
@@ -81,8 +85,12 @@ void Scheduler::give_up(Ticket ticket, Duration real_now) {
   const auto entry = entries_.find(ticket);
   if (entry == entries_.end()) return;
   const bool waits = entry->second.state == State::held || entry->second.state == State::withheld;
-  if (waits && real_now - entry->second.since > kTimeSlice)
-    hold_limit_ = std::min(hold_limit_, (real_now - entry->second.since) / 2);
+  if (waits && real_now - entry->second.since > kTimeSlice) {
+    const Duration safe = (real_now - entry->second.since) / 2;
+    hold_limit_ = std::min(hold_limit_, safe);
+    sleep_limit_ = std::min(sleep_limit_, safe);
+    has_timed_out_ = true;
+  }
   if (entry->second.state != State::delayed) return;
   names_.end_timeout(entry->second.record.client);
   reply_and_erase(entry);
@@ -96,8 +104,8 @@ void Scheduler::disconnect(Ticket ticket) {
   if (state == State::withheld) strategy_.note_delivery(client);
   if (state == State::open || state == State::finished || state == State::withheld)
     session_.disconnect(entry->second.record.id);
-  if (state != State::arrived && state != State::delayed) names_.begin_timeout(client);
-  if (state != State::arrived) names_.end_timeout(client);
+  if (client != 0 && state != State::delayed) names_.begin_timeout(client);
+  if (client != 0) names_.end_timeout(client);
   entries_.erase(entry);
 }
 
@@ -113,6 +121,8 @@ void Scheduler::restart() {
   CHECK(entries_.empty());
   wants_kill_ = false;
   names_.reset();
+  has_changed_rows_.clear();
+  pause_.reset();
   session_.forget_clients();
 }
 
@@ -122,10 +132,37 @@ void Scheduler::submit_remaining() {
     if (entry->second.state == State::held) submit(entry);
 }
 
+Duration Scheduler::oldest_arrival() const {
+  Duration oldest = Duration::max();
+  for (const auto& [ticket, entry] : entries_)
+    if (entry.state != State::delayed) oldest = std::min(oldest, entry.since);
+  return oldest;
+}
+
+// Which of a driver's threads looks for the leader is a matter of chance, and it may ask all nodes
+// at once. Lookups therefore belong to no client, and are served before the others are identified.
+bool Scheduler::is_unordered_lookup(const Entry& entry) const {
+  return is_ordering_ && entry.record.is_lookup;
+}
+
+Scheduler::Entries::iterator Scheduler::next_lookup() {
+  const auto first = std::ranges::min_element(entries_, {}, [this](const auto& each) {
+    return std::tuple(!is_unordered_lookup(each.second), each.second.state == State::arrived,
+                      each.second.record.node);
+  });
+  return first != entries_.end() && is_unordered_lookup(first->second) ? first : entries_.end();
+}
+
+void Scheduler::serve_lookup(Entries::iterator entry) {
+  if (entry->second.state == State::arrived) submit(entry);
+  if (entry->second.state == State::open) session_.step(kTimeSlice);
+  if (entry->second.state == State::finished) reply_and_erase(entry);
+}
+
 void Scheduler::identify() {
   std::vector<Arrival> arrivals;
   for (auto& [ticket, entry] : entries_) {
-    if (entry.state != State::arrived) continue;
+    if (entry.state != State::arrived || is_unordered_lookup(entry)) continue;
     entry.state = State::held;
     const Streams::Stream* const stream = session_.streams().find(entry.record.baton);
     const bool is_evidence = stream != nullptr && (stream->transaction != 0 || !is_ordering_);
@@ -155,8 +192,20 @@ std::optional<Scheduler::Ticket> Scheduler::overdue(Duration real_now) const {
 }
 
 Scheduler::Wait Scheduler::prepare(Duration real_now) {
+  if (next_lookup() != entries_.end()) return Wait::none;
   identify();
   if (!is_ordering_ || entries_.size() == count(State::delayed)) return Wait::none;
+  if (pause_) {
+    const auto next = entry_of(pause_->client, State::held);
+    // No other client could take a lease while this one has the writer.
+    if (next != entries_.end() && next->second.record.access.takes_writer &&
+        !has_writer(next->second.record.baton))
+      return Wait::pause;
+    if (!names_.is_busy(pause_->client) && names_.expected() != pause_->client) pause_.reset();
+  }
+  if (strategy_.overlaps_sleeps() && !pause_ && waiting() > 0 && names_.expected() != 0 &&
+      !names_.may_retry(names_.expected()) && !awaits_replayed_)
+    names_.leave_asleep();
   const Order& order = options_.order.order;
   const ClientId expected = names_.expected();
   const bool chooses = waiting() > 0 && count(State::finished) == 0 && !lets_newest_run();
@@ -168,16 +217,56 @@ Scheduler::Wait Scheduler::prepare(Duration real_now) {
     if (options_.order.kind == OrderChoice::Kind::replay && divergence_.empty() &&
         !names_.is_busy(next)) {
       names_.expect(next);
+      awaits_replayed_ = true;
       return Wait::replayed;
     }
   }
-  if (expected == 0 || overdue(real_now)) return Wait::none;
+  if (expected == 0) return chooses ? wait_for_sleepers() : Wait::none;
+  if (overdue(real_now)) return Wait::none;
   return names_.may_retry(expected) ? Wait::retry : Wait::successor;
 }
 
-void Scheduler::stop_waiting(Wait wait) {
+// A replay waits where its seed did, so that late clients get the same numbers.
+Scheduler::Wait Scheduler::wait_for_sleepers() {
+  if (has_awaited_sleepers_) return Wait::none;
+  if (const Order& order = options_.order.order;
+      position_ < order.size() && !names_.is_busy(order[position_].client))
+    return Wait::sleeper;
+  std::vector<const RequestRecord*> held;
+  for (const auto& [ticket, entry] : entries_)
+    if (entry.state == State::held || entry.state == State::withheld) held.push_back(&entry.record);
+  return strategy_.awaits_sleepers(held) ? Wait::sleeper : Wait::none;
+}
+
+void Scheduler::stop_waiting(Wait wait, Duration real_now) {
   names_.stop_expecting();
   if (wait == Wait::replayed) diverge("which sent no request");
+  if (wait == Wait::sleeper) has_awaited_sleepers_ = true;
+  if (wait != Wait::pause || !pause_) return;
+  // The pause must not make the requests overdue, or the paused client could go first.
+  for (auto& [ticket, entry] : entries_)
+    if (entry.state != State::delayed) entry.since = real_now;
+  real_pauses_.push_back(pause_->length);
+  strategy_.demote(pause_->client, true);
+  pause_.reset();
+}
+
+void Scheduler::skip_pause() {
+  if (pause_) strategy_.demote(pause_->client, false);
+  pause_.reset();
+}
+
+// Real time passes only once the client has sent its next write. What it has read by then goes
+// stale, and so does a check of its lease on its own clock.
+void Scheduler::begin_pause(const RequestRecord& record) {
+  const auto last_write = has_changed_rows_.find(record.client);
+  const bool may_hold_lease = last_write != has_changed_rows_.end() && last_write->second;
+  const Duration length = std::min(record.fault->length, options_.pause_limit);
+  if (is_ordering_ && may_hold_lease && length > Duration::zero() &&
+      (!pause_ || pause_->client == record.client) && real_pauses_.size() < kRealPausesMax)
+    pause_ = Pause{.client = record.client, .length = length};
+  else
+    strategy_.demote(record.client, false);
 }
 
 void Scheduler::diverge(const std::string& how) {
@@ -237,6 +326,7 @@ Scheduler::Entries::iterator Scheduler::choose(Duration real_now) {
 }
 
 void Scheduler::note_turn(Turn turn) {
+  has_awaited_sleepers_ = awaits_replayed_ = false;
   if (++turns_ <= kOrderRequestsMax) order_.push_back(turn);
 }
 
@@ -263,23 +353,32 @@ bool Scheduler::withholds(const Entry& entry) {
 
 void Scheduler::submit(Entries::iterator entry) {
   Entry& own = entry->second;
-  if (is_ordering_) {
+  if (is_ordering_ && !own.record.is_lookup) {
     note_turn({.client = own.record.client});
     own.record.turn = turns_;
     strategy_.note_start(own.record);
+    const auto last_write = has_changed_rows_.find(own.record.client);
+    const bool stays_in_transaction =
+        own.record.access.leaves_transaction.value_or(has_writer(own.record.baton));
+    own.record.invites_pause =
+        has_several_requests() && !stays_in_transaction &&
+        (last_write == has_changed_rows_.end() ? own.record.access.takes_writer
+                                               : last_write->second);
   }
   own.state = State::open;
-  newest_ = entry->first;
-  const std::uint64_t id = session_.submit(
-      own.record, std::move(own.request),
-      [this, ticket = newest_](const RequestRecord& record, std::optional<api::Response> response) {
-        const auto finished = entries_.find(ticket);
-        if (finished == entries_.end()) return;
-        finished->second.state = State::finished;
-        finished->second.record = record;
-        finished->second.response = std::move(response);
-      });
+  const std::uint64_t id =
+      session_.submit(own.record, std::move(own.request),
+                      [this, ticket = entry->first](const RequestRecord& record,
+                                                    std::optional<api::Response> response) {
+                        const auto finished = entries_.find(ticket);
+                        if (finished == entries_.end()) return;
+                        finished->second.state = State::finished;
+                        finished->second.record = record;
+                        finished->second.response = std::move(response);
+                      });
   own.record.id = id;
+  if (is_unordered_lookup(own)) return;
+  newest_ = entry->first;
   newest_sent_ = session_.now();
 }
 
@@ -298,6 +397,7 @@ bool Scheduler::release_one(Duration real_now) {
     return false;
   const RequestRecord& record = entry->second.record;
   if (is_ordering_) strategy_.note_finish(record);
+  if (!record.access.writes.empty()) has_changed_rows_[record.client] = record.changes_rows;
   if (record.fault && kills_application(record.fault->kind)) {
     wants_kill_ = true;
   } else if (record.fault && is_delay(record.fault->kind) &&
@@ -310,7 +410,7 @@ bool Scheduler::release_one(Duration real_now) {
     strategy_.note_hold(record);
     entry->second.state = State::withheld;
   } else {
-    if (session_.pause_client(record)) strategy_.demote(record.client);
+    if (session_.pause_client(record)) begin_pause(record);
     names_.release(record.client, record.outcome != check::Outcome::ok || record.is_conflict);
     reply_and_erase(entry);
   }
@@ -326,6 +426,7 @@ void Scheduler::act(Duration real_now, Duration paced) {
     }
     return;
   }
+  if (const auto lookup = next_lookup(); lookup != entries_.end()) return serve_lookup(lookup);
   if (release_one(real_now)) return;
   const std::uint64_t replies = replies_;
   if (waiting() > 0 && !lets_newest_run()) take_turn(choose(real_now));
@@ -342,7 +443,9 @@ ScheduleSummary Scheduler::summary() const {
       .order = order_,
       .has_order = turns_ > 0 && turns_ <= kOrderRequestsMax,
       .largest_tie = names_.largest_tie(),
-      .divergence = divergence_};
+      .divergence = divergence_,
+      .real_pauses = real_pauses_,
+      .has_timed_out = has_timed_out_};
   const OrderChoice& wanted = options_.order;
   if (wanted.kind == OrderChoice::Kind::replay && divergence_.empty() &&
       position_ < wanted.order.size())

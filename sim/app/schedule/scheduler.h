@@ -29,6 +29,10 @@ struct ScheduleOptions {
   OrderChoice order = {};
   // In real time. A delayed request's connection is reset if its client has not given up by then.
   Duration delay_limit = seconds(1);
+  // In real time. A request is held for at most this long for threads that sleep or compute.
+  Duration sleep_limit = milliseconds(1'500);
+  // At most this much of a pause_client fault also passes in real time.
+  Duration pause_limit = seconds(2);
 };
 
 class Scheduler {
@@ -43,6 +47,8 @@ class Scheduler {
     retry,      // Likewise, but its request failed, so it is probably backing off.
     replayed,   // The order to replay names a client that has no request.
     timeout,    // That order names a client that is waiting for a delayed response.
+    sleeper,    // A thread that sleeps or computes could send a request that races with these.
+    pause,      // A paused client's next write is held, and pause_length() should pass.
   };
 
   // `session` outlives it.
@@ -60,7 +66,9 @@ class Scheduler {
   // Assigns the new requests to clients, and says whether to wait for another.
   Wait prepare(Duration real_now);
   // That wait has ended without a request.
-  void stop_waiting(Wait wait);
+  void stop_waiting(Wait wait, Duration real_now);
+  // Ends Wait::pause before any real time has passed.
+  void skip_pause();
   // Releases a response, or submits a request, or lets time pass. If open requests wait for a
   // client's transaction, at most `paced` passes.
   void act(Duration real_now, Duration paced);
@@ -75,6 +83,15 @@ class Scheduler {
   // From now on, requests are served as they arrive, and are not part of the order.
   void stop_ordering() { is_ordering_ = false; }
 
+  [[nodiscard]] const ScheduleOptions& options() const { return options_; }
+  // The option, or less once a client has timed out on a held request.
+  [[nodiscard]] Duration sleep_limit() const { return sleep_limit_; }
+  [[nodiscard]] Duration pause_length() const { return pause_ ? pause_->length : Duration(); }
+  // The real time since which the longest-waiting client has been without a response.
+  [[nodiscard]] Duration oldest_arrival() const;
+  [[nodiscard]] bool has_several_requests() const { return entries_.size() > 1; }
+  // It grows with every request.
+  [[nodiscard]] Ticket arrivals() const { return last_ticket_; }
   [[nodiscard]] bool is_ordering() const { return is_ordering_; }
   [[nodiscard]] bool has_work() const;
   [[nodiscard]] bool has_delays() const { return count(State::delayed) > 0; }
@@ -103,6 +120,11 @@ class Scheduler {
     bool must_hold = false;  // The order to follow holds its response.
   };
   using Entries = std::map<Ticket, Entry>;
+  // The part of a pause_client fault that is still to pass in real time.
+  struct Pause {
+    ClientId client = 0;
+    Duration length{};
+  };
 
   [[nodiscard]] std::size_t count(State state) const;
   // The client's entry in that state, or the end.
@@ -111,6 +133,11 @@ class Scheduler {
   [[nodiscard]] std::size_t waiting() const { return count(State::held) + count(State::withheld); }
   [[nodiscard]] bool lets_newest_run() const;
   [[nodiscard]] std::optional<Ticket> overdue(Duration real_now) const;
+  [[nodiscard]] bool is_unordered_lookup(const Entry& entry) const;
+  Entries::iterator next_lookup();
+  void serve_lookup(Entries::iterator entry);
+  Wait wait_for_sleepers();
+  void begin_pause(const RequestRecord& record);
   void identify();
   Entries::iterator follow_order();
   Entries::iterator choose(Duration real_now);
@@ -133,6 +160,14 @@ class Scheduler {
   Ticket newest_ = 0;  // The last one that was submitted.
   TimePoint newest_sent_{};
   Duration hold_limit_;
+  Duration sleep_limit_;
+  bool has_awaited_sleepers_ = false;  // Since the last turn.
+  bool awaits_replayed_ = false;       // The next turn's client is expected, by the order.
+  bool has_timed_out_ = false;         // A client has given up on a request that was held.
+  // Whether each client's last write changed rows. If it did, the client may hold a lease.
+  std::map<ClientId, bool> has_changed_rows_;
+  std::optional<Pause> pause_;
+  std::vector<Duration> real_pauses_;
   std::size_t position_ = 0;  // In the order to follow.
   std::uint64_t turns_ = 0;
   Order order_;

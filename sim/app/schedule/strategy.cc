@@ -41,9 +41,27 @@ Strategy::Strategy(std::uint64_t seed, Method method)
     : rng_(Rng(seed).derive("order")),
       hold_rng_(Rng(seed).derive("held responses")),
       method_(method),
+      sleeps_(sleeps_for(seed)),
       change_interval_(draw_for_seed(seed, "priority changes", kChangeIntervals)),
       preemption_interval_(draw_for_seed(seed, "preemptions", kPreemptionIntervals)),
       hold_interval_(hold_interval_for(seed, method)) {}
+
+Strategy::Sleeps Strategy::sleeps_for(std::uint64_t seed) {
+  if (seed % 5 == 0) return Sleeps::overlapped;
+  return seed % 5 == 4 ? Sleeps::awaited_before_writes : Sleeps::awaited;
+}
+
+bool Strategy::awaits_sleepers(std::span<const RequestRecord* const> held) const {
+  return std::ranges::any_of(held, [this](const RequestRecord* request) {
+    const auto client = clients_.find(request->client);
+    const bool is_known = client != clients_.end();
+    if (is_known && client->second.demotion) return true;
+    const bool writes_after_read =
+        is_known && request->access.takes_writer && !client->second.read.empty();
+    return sleeps_ == Sleeps::awaited ||
+           (sleeps_ == Sleeps::awaited_before_writes && writes_after_read);
+  });
+}
 
 Strategy::Client& Strategy::state_of(ClientId client) {
   const auto [state, is_new] = clients_.try_emplace(client);
@@ -61,7 +79,7 @@ Strategy::Urgency Strategy::urgency(const RequestRecord& request) {
     client.is_preempted = !client.lost_race && rng_.chance(1, preemption_interval_);
   // A client that repeats itself while nothing changes is waiting for another one.
   if (client.sent.contains(request.content)) return Urgency::polling;
-  if (client.is_demoted) return Urgency::demoted;
+  if (client.demotion) return *client.demotion;
   return client.is_preempted == true ? Urgency::preempted : Urgency::normal;
 }
 
@@ -89,7 +107,7 @@ void Strategy::note_start(const RequestRecord& request) {
   Client& client = state_of(request.client);
   last_ = request.client;
   client.passed_over = 0;
-  client.is_demoted = false;
+  client.demotion.reset();
   if (!request.access.takes_writer) return;
   if (client.is_preempted) client.lost_race = std::exchange(client.is_overtaken, false);
   client.is_preempted.reset();
@@ -145,9 +163,12 @@ void Strategy::note_delivery(ClientId client) {
   state_of(client).held.reset();
 }
 
-void Strategy::demote(ClientId client) {
-  state_of(client).is_demoted = true;
-  for (auto& [id, other] : clients_) other.sent.clear();
+void Strategy::demote(ClientId client, bool in_real_time) {
+  for (auto& [id, other] : clients_) {
+    other.sent.clear();
+    if (in_real_time && other.demotion) other.demotion = Urgency::demoted;
+  }
+  state_of(client).demotion = in_real_time ? Urgency::demoted_in_real_time : Urgency::demoted;
 }
 
 }  // namespace lockstep::sim
