@@ -31,6 +31,7 @@ class Proxy:
     def __init__(self, address: str) -> None:
         self.address = address
         self.requests: list[bytes] = []
+        self.rewrite: Callable[[bytes], bytes] = lambda body: body
         self._faults: list[tuple[bytes, Fault]] = []
         proxy = self
 
@@ -44,6 +45,8 @@ class Proxy:
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["Content-Length"]))
                 proxy.requests.append(body)
+                body = proxy.rewrite(body)
+                self.headers.replace_header("Content-Length", str(len(body)))
                 self.relay(body)
 
             def relay(self, body: bytes | None) -> None:

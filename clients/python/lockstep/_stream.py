@@ -7,6 +7,7 @@ rest never commits by itself.
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 
 from ._cluster import Cluster, ClusterBackoff
 from ._counters import Counters
@@ -38,6 +39,7 @@ class Stream:
         self.cluster, self.timeout = cluster, timeout
         self.first_contact_timeout: float | None = None  # See ClusterBackoff.
         self.counters = Counters()
+        self.observers: list[Callable[[Sql], None]] = []  # Each sees a statement before it is sent.
         self._pid = os.getpid()
         self._baton: str | None = None
         self._owner: Node | None = None  # The node that ran the last request.
@@ -129,6 +131,9 @@ class Stream:
         if self._failure:
             kind, code, message = self._failure
             raise server_error(code, f"{message}. Statements are refused until rollback()", kind)
+        for observe in self.observers:
+            for sql, _ in statements:
+                observe(sql)
         head, was_in_transaction = statements[0][0], self.in_transaction
         first = head.kind
         if not was_in_transaction:

@@ -1,30 +1,161 @@
-"""The schema editor: SQLite's, with a clean exit when the transaction is lost."""
+"""The schema editor: SQLite's, with changes in place and a clean exit if the transaction is lost.
+
+Rows that are older than a column read its default from the schema. So a default that ADD COLUMN
+has set stays there, and only Django's rebuild, which stores each row's value, changes or drops it.
+"""
 import sys
+from collections.abc import Callable
+from contextlib import nullcontext
+from functools import partial
 from typing import Any
 
+from django.db import DatabaseError, transaction
+from django.db.backends.base.schema import BaseDatabaseSchemaEditor
 from django.db.backends.sqlite3 import schema
+from django.db.models import CheckConstraint
+
+from .. import _alter
+from . import columns
+from .key_check import KeyWatch
 
 
 class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        super().__init__(*args, **kwargs)
+        self._keys = KeyWatch()
+
     def __enter__(self) -> Any:
         self._outer_depth = self._depth()
         try:
-            return super().__enter__()
+            super().__enter__()
         except BaseException:
             self.connection.enable_constraint_checking()
             raise
+        self._keys.start(self.connection.connection)
+        return self
 
     def __exit__(self, *exception: Any) -> None:
-        # Django checks the foreign keys and runs deferred SQL before it leaves the atomic block. If
-        # that fails, as in a failover, it leaves the block open and the foreign keys off.
+        may_have_broken_keys = self._keys.stop(self.connection.connection)
+        rolls_back = self.atomic_migration and exception[0] is not None
         try:
-            super().__exit__(*exception)
+            if may_have_broken_keys and not rolls_back:
+                self.connection.check_constraints()
+            BaseDatabaseSchemaEditor.__exit__(self, *exception)
         except BaseException:
+            # If the check or deferred SQL fails, as in a failover, the atomic block is still open.
             if self.atomic_migration and self._depth() > self._outer_depth:
                 self.atomic.__exit__(*sys.exc_info())
-            self.connection.enable_constraint_checking()
             raise
+        finally:
+            self.connection.enable_constraint_checking()
 
     def _depth(self) -> int:
         """The number of open atomic blocks."""
         return int(self.connection.in_atomic_block) + len(self.connection.savepoint_ids)
+
+    def add_field(self, model: Any, field: Any) -> None:
+        def add_column() -> None:
+            self.execute(f"ALTER TABLE {self._table(model)} ADD COLUMN "
+                         f"{self.quote_name(field.column)} {definition}", None)
+            for index in self._field_indexes_sql(model, field):
+                self.execute(index, None)
+
+        definition = columns.added_definition(self, model, field)
+        if definition is None or not self._in_place(add_column, alters_constraints=False):
+            super().add_field(model, field)
+
+    def _alter_field(self, model: Any, old_field: Any, new_field: Any, *args: Any,
+                     **kwargs: Any) -> None:
+        def set_nullable() -> None:
+            if not new_field.null:
+                self._replace_nulls(model, new_field)
+            self.execute(_alter.set_nullable_statement(
+                self._table(model), self.quote_name(new_field.column), new_field.null), None)
+
+        if columns.differ_at_most_in_null(self, model, old_field, new_field):
+            if old_field.null == new_field.null:
+                self._run_deferred_sql()
+                return
+            if self._in_place(set_nullable):
+                return
+        super()._alter_field(model, old_field, new_field, *args, **kwargs)
+
+    def _replace_nulls(self, model: Any, field: Any) -> None:
+        default, column = columns.default_sql(self, field), self.quote_name(field.column)
+        if default == "NULL":
+            return
+        has_triggers = self._ask("SELECT 1 FROM sqlite_master WHERE type = 'trigger' "
+                                 "AND tbl_name = %s COLLATE NOCASE", model._meta.db_table)
+        with self._keys.exempting(not field.remote_field and not has_triggers):
+            self.execute(f"UPDATE {self._table(model)} SET {column} = {default} "
+                         f"WHERE {column} IS NULL", None)
+
+    def add_constraint(self, model: Any, constraint: Any) -> None:
+        for statement in self._add_check_statements(model, constraint):
+            if self._in_place(partial(self.execute, statement, None)):
+                return
+        super().add_constraint(model, constraint)
+
+    def _add_check_statements(self, model: Any, constraint: Any) -> list[str]:
+        if not isinstance(constraint, CheckConstraint):
+            return []
+        name, sql = self.quote_name(constraint.name), str(constraint.constraint_sql(model, self))
+        head = f"CONSTRAINT {name} CHECK ("
+        if not (sql.startswith(head) and sql.endswith(")")):  # A subclass can write any SQL.
+            return []
+        condition = sql[len(head):-1]
+        statements = _alter.add_check_statements(self._table(model), name, condition)
+        # The output of sqlmigrate has to work with any rows.
+        if self.collect_sql and any(field.null and self.quote_name(field.column) in condition
+                                    for field in model._meta.local_concrete_fields):
+            return statements[1:]
+        return statements
+
+    def remove_constraint(self, model: Any, constraint: Any) -> None:
+        def drop_check() -> None:
+            self.execute(f"ALTER TABLE {self._table(model)} "
+                         f"DROP CONSTRAINT {self.quote_name(constraint.name)}", None)
+
+        if not (isinstance(constraint, CheckConstraint) and self._in_place(drop_check)):
+            super().remove_constraint(model, constraint)
+
+    def remove_index(self, model: Any, index: Any) -> None:
+        with self._keys.exempting():  # A foreign key can depend only on a unique index.
+            super().remove_index(model, index)
+
+    def _in_place(self, change: Callable[[], None], alters_constraints: bool = True) -> bool:
+        """Returns False, with nothing changed, if the leader's SQLite cannot make the change."""
+        try:
+            with nullcontext() if self.collect_sql else transaction.atomic(self.connection.alias):
+                if alters_constraints and not self._can_alter_constraints():
+                    return False
+                change()
+        except DatabaseError as error:
+            if not _alter.is_refusal(error):
+                raise
+            return False
+        self._run_deferred_sql()
+        return True
+
+    def _can_alter_constraints(self) -> bool:
+        """sqlmigrate does not take the writer, and so asks the node that it is connected to."""
+        if not self.collect_sql:
+            with self.connection.wrap_database_errors:
+                self.connection.connection._take_writer()
+        with self._keys.exempting():
+            return bool(self._ask(_alter.CAN_ALTER_CONSTRAINTS))
+
+    def _run_deferred_sql(self) -> None:
+        """A rebuild does this too, and later operations rely on it to find their indexes."""
+        for sql in self.deferred_sql:
+            self.execute(sql, None)
+        self.deferred_sql: list[Any] = []
+
+    def _ask(self, query: str, *parameters: object) -> object:
+        """Returns the first value, or None if there is no row."""
+        with self.connection.cursor() as cursor:
+            row = cursor.execute(query, parameters).fetchone()
+        return row[0] if row else None
+
+    def _table(self, model: Any) -> str:
+        return str(self.quote_name(model._meta.db_table))
