@@ -44,6 +44,11 @@ class Kind(enum.Enum):
     COMMIT = enum.auto()
 
 
+def token_matches(sql: str) -> Iterator[re.Match[str]]:
+    """Skips white space and comments. Group 1 of each match is the token."""
+    return (match for match in _TOKEN.finditer(sql) if match[1])
+
+
 def _tokens(sql: str) -> Iterator[str]:
     return (match[1] for match in _TOKEN.finditer(sql) if match[1])
 

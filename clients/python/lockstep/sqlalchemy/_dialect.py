@@ -21,7 +21,7 @@ from sqlalchemy.pool import QueuePool
 import lockstep
 
 from .._sql import Sql, parse
-from . import _rebuild
+from . import _batch_mode, _checks, _rebuild
 from ._url import LEVELS, parse_url
 
 _CONFLICT_ADVICE = (". Use lockstep.sqlalchemy.run_transaction(), or add "
@@ -157,7 +157,13 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         return [name for name in super().get_table_names(connection, schema=schema, **options)
                 if not name.startswith("sqlite_lockstep_")]
 
+    def get_check_constraints(self, connection: Any, table_name: str, schema: str | None = None,
+                              **options: Any) -> list[dict[str, Any]]:
+        return _checks.parse(
+            self._get_table_sql(connection, table_name, schema=schema, **options) or "")
+
     def do_begin(self, pooled: Any) -> None:
+        _batch_mode.install_if_alembic_is_loaded()
         connection, state = _unwrap(pooled)
         if not (connection.in_transaction or _is_autocommit(connection)) and (
                 state.level != "READ COMMITTED" or state.is_retried):
