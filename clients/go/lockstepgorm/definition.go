@@ -167,6 +167,24 @@ func (d *definition) column(name string) *column {
 	return nil
 }
 
+func (d *definition) clone() *definition {
+	copied := *d
+	copied.columns, copied.constraints = slices.Clone(d.columns), slices.Clone(d.constraints)
+	for i := range copied.columns {
+		copied.columns[i].constraints = slices.Clone(d.columns[i].constraints)
+	}
+	return &copied
+}
+
+// countConstraints counts the matching constraints of the table and of its columns.
+func (d *definition) countConstraints(matches func(constraint) bool) int {
+	all := slices.Clone(d.constraints)
+	for _, c := range d.columns {
+		all = append(all, c.constraints...)
+	}
+	return len(all) - len(slices.DeleteFunc(all, matches))
+}
+
 // removeConstraints removes the matching constraints of the table and of its columns, and reports
 // whether there was one.
 func (d *definition) removeConstraints(matches func(constraint) bool) bool {

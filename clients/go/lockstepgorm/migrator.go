@@ -63,15 +63,19 @@ func (m Migrator) DropTable(models ...any) error {
 	return m.atomically(func(m Migrator) error { return dropTables(m.DB, tables) })
 }
 
-// changeTable rebuilds the table if edit changes its definition.
+// changeTable gives the table the definition that edit makes, in place or else by a rebuild. Edit
+// must keep the names and the order of the columns.
 func (m Migrator) changeTable(table string, edit func(*definition) error) error {
 	return m.atomically(func(m Migrator) error {
 		d, err := readDefinition(m.DB, table)
 		if err != nil {
 			return err
 		}
-		before := d.statement()
-		if err := edit(d); err != nil || d.statement() == before {
+		old := d.clone()
+		if err := edit(d); err != nil {
+			return err
+		}
+		if isDone, err := alterInPlace(m.DB, old, d); isDone || err != nil {
 			return err
 		}
 		return rebuild(m.DB, d)

@@ -4,6 +4,7 @@ go 1.23
 
 require (
 	github.com/mattn/go-sqlite3 v1.14.22
+	gorm.io/driver/sqlite v1.6.0
 	gorm.io/gorm v1.31.2
 	lockstep v0.0.0
 )

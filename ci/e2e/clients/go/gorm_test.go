@@ -254,3 +254,35 @@ func TestDropTableChangesNoOtherTable(t *testing.T) {
 	expect(t, db, "SELECT count(*), ? FROM audit", "0|0", orm.Migrator().HasTable("parents"))
 	run(t, db, "DROP VIEW names") // It would make ALTER TABLE fail in later tests.
 }
+
+type Gauge struct {
+	ID    uint
+	Level int `gorm:"not null;check:positive,level > 0"`
+	Boss  int
+	Since int `gorm:"check:past,since < julianday('now')"`
+}
+
+func TestNotNullAndChecksChangeInPlace(t *testing.T) {
+	db := open(t, "foreign_keys=on")
+	run(t, db, `CREATE TABLE gauges(id INTEGER PRIMARY KEY, level integer, since integer,
+		boss integer REFERENCES gauges NOT DEFERRABLE NOT NULL); INSERT INTO gauges VALUES(1, 5, 0, 1)`)
+	defer db.Exec("DROP TABLE gauges")
+	orm, logged := openGorm(db), ""
+	ok(t, orm.Callback().Raw().After("gorm:raw").Register("log", func(tx *gorm.DB) { logged += tx.Statement.SQL.String() }))
+	m := orm.Migrator()
+	ok(t, orm.Session(&gorm.Session{DryRun: true}).Migrator().AlterColumn(&Gauge{}, "Level"))
+	expect(t, db, `SELECT "notnull" FROM pragma_table_info('gauges') WHERE name = 'level'`, "0")
+	ok(t, errors.Join(m.AlterColumn(&Gauge{}, "Level"), m.CreateConstraint(&Gauge{}, "positive")))
+	is(t, errorOf(db.Exec("UPDATE gauges SET level = NULL")), lockstep.ErrNotNull)
+	is(t, errorOf(db.Exec("UPDATE gauges SET level = 0")), lockstep.ErrCheck)
+	ok(t, m.DropConstraint(&Gauge{}, "positive"))
+	run(t, db, "UPDATE gauges SET level = 0")
+	if !strings.Contains(logged, "SET NOT NULL") || strings.Contains(logged, "DROP TABLE") {
+		t.Errorf("the dry run and the changes in place have run: %s", logged)
+	}
+
+	// ALTER TABLE would get these two wrong.
+	ok(t, m.AlterColumn(&Gauge{}, "Boss"))
+	run(t, db, "UPDATE gauges SET boss = NULL")
+	says(t, m.CreateConstraint(&Gauge{}, "past"), "non-deterministic")
+}
