@@ -11,6 +11,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/judges/life/readiness_oracle.h"
+#include "sim/run/life/drill.h"
 
 namespace lockstep::sim {
 namespace {
