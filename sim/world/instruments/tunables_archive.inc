@@ -59,7 +59,7 @@
 {"restore_poll_interval", milliseconds(10), milliseconds(300)},
 {"restore_stall_timeout", milliseconds(400), seconds(5)},
 {"restore_lineage_timeout", seconds(2), seconds(10)},
-{"restore_chunk_bytes", 3'000, 64'000},
+{"auto_restore_chunk_bytes", 3'000, 64'000},
 {"maintenance_poll_interval", milliseconds(20), milliseconds(300)},
 {"maintenance_follower_skips_after", milliseconds(500), seconds(1)},
 {"maintenance_first_save_delay", milliseconds(10), milliseconds(500)},

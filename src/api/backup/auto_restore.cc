@@ -24,7 +24,8 @@ namespace {
 
 constexpr std::string_view kRestoreMarker = "restore-pending";
 constexpr Tunable<Duration> kRestorePollInterval{"restore_poll_interval", milliseconds(100)};
-constexpr Tunable<std::uint32_t> kRestoreChunkBytes{"restore_chunk_bytes", wire::kStagedPieceMax};
+constexpr Tunable<std::uint32_t> kRestoreChunkBytes{"auto_restore_chunk_bytes",
+                                                    wire::kStagedPieceMax};
 constexpr Tunable<Duration> kDownloadStallTimeout{"restore_stall_timeout", seconds(30)};
 // A target that does not accept the lineage record delays a recovery by at most this long.
 constexpr Tunable<Duration> kLineageRecordTimeout{"restore_lineage_timeout", seconds(10)};
