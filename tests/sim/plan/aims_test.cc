@@ -104,7 +104,7 @@ TEST(Aims, a_step_of_a_plan_waits_for_its_moment) {
   const std::string writes = "\n1 kill n2 restart=1s\n1.1 write n1\n1.3 write n1\n1.5 write n1";
   const std::string keyed = "\n1 write n1 idempotent";
   for (const auto& [moment, cause] : {std::pair("stop", stop),
-                                      {"start", stop},
+                                      {"start of=n2", writes},
                                       {"transfer", stop},
                                       {"catch_up of=n2", writes},
                                       {"commit", keyed}}) {
