@@ -12,7 +12,8 @@ namespace lockstep::sim {
 namespace {
 
 std::string_view worker_name(env::LaneKind lane) {
-  constexpr std::array kNames = {"log", "apply", "background", "read", "scrub", "execute"};
+  constexpr std::array kNames = {"log",   "apply",   "background", "read",
+                                 "scrub", "execute", "long read",  "compute"};
   return kNames.at(static_cast<std::size_t>(lane));
 }
 
