@@ -122,6 +122,12 @@ class Settings {
     flag("stop_transfers_leadership", s.life.step_down);
     time("shutdown_delay", s.life.shutdown_delay);
     flag("stop_drill", s.stop_drill);
+    // The drills at the end of a run take place if the swarm has any fault.
+    add(
+        "final_drills", 0, 1, [&s] { return s.any_fault(); },
+        [&kills = fault(Fault::kill)](std::int64_t value) {
+          kills = static_cast<unsigned>(value);
+        });
     flag("check_reopening", s.reopens);
     flag("check_power_loss", s.tries_power_losses);
   }
