@@ -27,6 +27,7 @@ struct RotPlace {
   std::uint64_t offset = 0;  // of 4 KiB
   bool names_members = false;
   bool is_near_end = false;  // It is the end mark, or one of the last two batches.
+  std::uint64_t bytes = 0;   // Of a batch, without its padding.
 };
 
 // Most batches are alike. Those with members are harder to do without, and the newest may be
@@ -93,8 +94,21 @@ std::vector<RotPlace> log_places_of(Machine& machine) {
     places.push_back({.file = batches[i].file,
                       .offset = batches[i].offset,
                       .names_members = batches[i].has_membership,
-                      .is_near_end = i + 2 >= batches.size()});
+                      .is_near_end = i + 2 >= batches.size(),
+                      .bytes = storage::kBatchHeaderBytes + batches[i].header.body_bytes});
   return places;
+}
+
+// The headers of the segments that hold these batches. Without the newest header, nothing shows
+// where the log ends.
+std::vector<RotPlace> segment_headers_of(const std::vector<RotPlace>& batches) {
+  std::vector<RotPlace> headers;
+  for (const RotPlace& batch : batches) {
+    if (batch.file == batches.back().file && excluded("damage to the newest segment's header"))
+      break;
+    if (headers.empty() || headers.back().file != batch.file) headers.push_back({batch.file});
+  }
+  return headers;
 }
 
 // The end mark, if the batch before it is intact.
@@ -135,7 +149,7 @@ std::vector<RotPlace> spare_slots_of(Machine& machine) {
       alone.replace(storage::kSlotBytes - at, storage::kSlotBytes, storage::kSlotBytes, '\0');
       other.replace(at, storage::kSlotBytes, storage::kSlotBytes, '\0');
       const bool is_spare = holds(name, alone) && holds(name, other);
-      if (is_spare || !excluded("corruption of both copies of the vote or manifest"))
+      if (is_spare || !excluded("corruption of both copies of the vote"))
         slots.push_back({name, at});
     }
   }
@@ -175,17 +189,27 @@ bool World::rot(std::size_t number, Rng& rng) {
   // Rows stand at the end of a page; what lies before them is often nothing.
   std::uint64_t within = rng.chance(2, 3) ? 4095 - rng.below(128) : rng.below(4096);
   const std::uint64_t kind = rng.below(8);
+  // It leaves the draws of `rng` as they are, on which saved plans depend.
+  Rng variants = Rng(Rng(rng).next()).derive("variants of corruption");
   if (kind < 4) {
     places = rng.chance(1, 10) ? spare_end_mark_of(machine) : log_places_of(machine);
+    std::vector<RotPlace> headers = segment_headers_of(places);
     aim(places, rng);
+    if (!headers.empty() && variants.chance(1, 6)) places = std::move(headers);
     within %= storage::kBatchHeaderBytes + 13;
   } else if (kind == 4) {
     places = spare_slots_of(machine);
     within %= 64;
   }
-  if (places.empty()) places = pages_of(machine);
+  if (places.empty()) {
+    places = pages_of(machine);
+    // The WAL is often the larger file, but most of its frames are never read again.
+    if (variants.chance(2, 3))
+      std::erase_if(places, [](const RotPlace& each) { return each.file != "db.sqlite"; });
+  }
   if (places.empty()) return false;
   const RotPlace& place = places[rng.below(places.size())];
+  if (place.bytes > 0 && variants.chance(1, 4)) within = variants.below(place.bytes);
   const std::uint64_t offset = place.offset + within;
   const auto bit = static_cast<unsigned>(rng.below(8));
   const bool slot = place.file == "vote" || place.file == "manifest";
@@ -194,6 +218,9 @@ bool World::rot(std::size_t number, Rng& rng) {
   else if (slot || !rng.chance(1, 2) ||
            !displace(swarm_, machine.disk(), place, places, trace_, rng))
     machine.disk().flip_bit(place.file, offset, bit);
+  // A snapshot replaces a manifest that has lost both copies.
+  if (place.file == "manifest" && variants.chance(1, 2))
+    machine.disk().flip_bit(place.file, offset ^ storage::kSlotBytes, bit);
   if (slot)
     trace_.count(in_use ? Sign::rotten_slot_in_use : Sign::rotten_slot);
   else
