@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -20,20 +21,41 @@ namespace {
 constexpr Duration kReopenDrillBound = seconds(90);
 constexpr std::uint64_t kUncommittedWrites = 6;
 
-api::Request reopen_drill_write() {
+api::Request reopen_drill_write(std::string_view value = "1") {
   return {.method = "POST",
           .target = "/db/execute?transaction",
           .headers = {{"content-type", "application/json"}},
-          .body = R"j(["CREATE TABLE IF NOT EXISTS reopen_drill(v)",)j"
-                  R"j("INSERT INTO reopen_drill VALUES(1)"])j"};
+          .body = fmt::format(R"j(["CREATE TABLE IF NOT EXISTS reopen_drill(v)",)j"
+                              R"j("INSERT INTO reopen_drill VALUES({})"])j",
+                              value)};
 }
 
 class ReopenDrill {
  public:
   ReopenDrill(World& world, Rng rng) : world_(world), rng_(rng) {}
 
+  // One node crashes when the recovery has taken effect, and before it has renamed peers.json.
+  void recover() {
+    if (!converge()) return;
+    world_.recover_all(std::vector<Duration>(world_.size(), milliseconds(1)));
+    const Machine& victim = world_.machine(rng_.below(world_.size()));
+    const auto has_taken_effect = [&] {
+      if (!victim.running()) return false;
+      const raft::Core& core = victim.node().core();
+      return !core.is_recovering() && core.durable_index() >= core.membership_index();
+    };
+    if (!await(has_taken_effect)) return;
+    if (victim.peers_file() && rng_.chance(3, 4))
+      world_.crash(victim.number(), {.power = rng_.chance(1, 2)}, milliseconds(rng_.below(500)));
+    await([this] {
+      for (std::size_t i = 0; i < world_.size(); ++i)
+        if (world_.machine(i).peers_file()) return false;
+      return world_.converged();
+    });
+  }
+
   void install_snapshot() {
-    if (!converge() || (world_.swarm().draws(Fault::recover) && !recover())) return;
+    if (!converge()) return;
     const std::size_t lagging = (*world_.leader() + 1) % world_.size();
     const LogIndex last = isolate(lagging);
     const bool has_written = write_beyond(last + world_.swarm().node.log_keep_entries + 1, lagging);
@@ -54,6 +76,43 @@ class ReopenDrill {
     // A node looks for the end of a recovery every 100 ms.
     if (converge()) world_.run_for(milliseconds(200));
     world_.on_reopen = before;
+  }
+
+  // The power fails while a node writes a batch of several sectors. Most batches fit into one.
+  void tear_append() {
+    if (!converge()) return;
+    const std::size_t victim = rng_.below(world_.size());
+    const auto before = std::exchange(world_.on_log_write, [&world = world_, victim, is_due = true](
+                                                               std::size_t number) mutable {
+      if (number == victim && std::exchange(is_due, false))
+        world.crash_in_job(victim, 0, {.power = true, .loss = Loss::torn_512}, milliseconds(50));
+    });
+    world_.ask(*world_.leader(), reopen_drill_write("randomblob(2000)"));
+    world_.run_for(world_.swarm().node.raft.election_timeout);
+    world_.on_log_write = before;
+    converge();
+  }
+
+  // The log of the next leader brings a follower up to date while it still receives a snapshot
+  // from the previous one.
+  void overtake_snapshot() {
+    if (!converge()) return;
+    const std::size_t sender = *world_.leader();
+    const std::size_t lagging = (sender + 1) % world_.swarm().nodes;
+    const NodeId successor{world_.machine((sender + 2) % world_.swarm().nodes).name()};
+    const LogIndex last = isolate(lagging);
+    if (write_beyond(last + 1, lagging))
+      world_.machine(sender).as_step([](node::Node& node) { node.snapshot(0, nullptr); });
+    world_.run_for(milliseconds(300));
+    const raft::Options& raft = world_.swarm().node.raft;
+    world_.machine(lagging).stall(env::LaneKind::image, 3 * raft.election_timeout);
+    world_.network().heal(true);
+    world_.run_for(raft.election_timeout);
+    world_.machine(sender).as_step([successor](node::Node& node) {
+      node.transfer_leadership(successor, [](const Status&) {});
+    });
+    world_.run_for(3 * raft.election_timeout);
+    converge();
   }
 
   // The other nodes commit different entries at the indexes of the deposed leader's last ones.
@@ -90,15 +149,6 @@ class ReopenDrill {
 
   bool converge() {
     return await([this] { return world_.converged(); });
-  }
-
-  bool recover() {
-    world_.recover_all(std::vector<Duration>(world_.size(), milliseconds(1)));
-    return await([this] {
-      for (std::size_t i = 0; i < world_.size(); ++i)
-        if (world_.machine(i).peers_file()) return false;
-      return world_.converged();
-    });
   }
 
   // Returns the machine's last log index.
@@ -140,8 +190,11 @@ void run_reopen_drill(World& world) {
   Rng rng = world.rng().derive("reopen drill");
   if (!rng.chance(1, 3)) return;
   ReopenDrill drill(world, rng);
+  if (swarm.draws(Fault::recover)) drill.recover();
+  if (rng.chance(1, 2)) drill.tear_append();
   // A short log makes a lagging node need a snapshot, and a long one keeps the rival entries.
   if (swarm.node.log_keep_entries <= 2) return drill.install_snapshot();
+  if (rng.chance(1, 2)) drill.overtake_snapshot();
   drill.damage_uncommitted_entries();
 }
 
