@@ -16,7 +16,9 @@
 #include "sim/run/seed/finale.h"
 #include "sim/world/changes.h"
 #include "sql/backup/origin.h"
+#include "sql/executor.h"
 #include "sql/load_errors.h"
+#include "sql/restore/uploads.h"
 #include "wire/command.h"
 #include "wire/frames.h"
 #include "wire/staged_file.h"
@@ -198,6 +200,7 @@ void lose_chunk_replies(World& world, Rng& rng, std::size_t via,
   const std::size_t leader = *world.leader();
   const Term term = world.machine(leader).node().core().term();
   const std::uint64_t starts = world.starts();
+  const TimePoint began = world.now();
   const std::uint64_t cut_after = rng.between(2, 6);
   std::uint64_t long_frames = 0;
   const auto is_due = [&](std::string_view frame) {
@@ -210,6 +213,9 @@ void lose_chunk_replies(World& world, Rng& rng, std::size_t via,
   world.run_until([&answer] { return answer.has_value(); }, kLoadBound);
   if (!answer || world.starts() != starts || world.leader() != leader ||
       world.machine(leader).node().core().term() != term)
+    return;
+  // The leader drops an upload of which it has heard nothing for this long.
+  if (world.now() - began >= (sql::Uploads::kAgeMax - 1) * sql::Executor::kUploadAgeInterval())
     return;
   if (answer->response.body.contains(sql::kUploadLost))
     world.violations().report(world.now(), kRule,
