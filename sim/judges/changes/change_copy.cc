@@ -13,11 +13,22 @@
 #include "base/check.h"
 #include "sim/judges/changes/event_members.h"
 #include "sim/judges/differential.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
 
 namespace json = boost::json;
+
+// The feed has this in place of invalid UTF-8.
+constexpr std::string_view kReplacementCharacter = "\xef\xbf\xbd";
+
+bool is_replaced_text(const json::value& value) {
+  return value.is_string() &&
+         std::string_view(value.get_string().data(), value.get_string().size())
+             .contains(kReplacementCharacter) &&
+         excluded("invalid UTF-8 in the change feed");
+}
 
 // Builds one statement with parameters.
 class RowStatement {
@@ -60,8 +71,9 @@ std::string remove_row(PlainSqlite& copy, const json::object& event) {
   if (event.contains("old_row_id"))
     text += " AND rowid=" + statement.parameter(event.at("old_row_id"));
   for (const auto& column : event.at("before").as_object())
-    text +=
-        fmt::format(" AND \"{}\" IS {}", column.key_c_str(), statement.parameter(column.value()));
+    if (!is_replaced_text(column.value()))
+      text +=
+          fmt::format(" AND \"{}\" IS {}", column.key_c_str(), statement.parameter(column.value()));
   const sql::StatementResult result = statement.run(copy, text);
   const auto* const counters = std::get_if<sql::Counters>(&result.outcome);
   if (counters == nullptr) return error_in(result);
@@ -92,8 +104,13 @@ std::string insert_row(PlainSqlite& copy, const json::object& event) {
 }
 
 std::string rows_text(const sql::CommandResult& rows) {
-  return api::render({.result = &rows, .error = {}, .time = {}, .raft_index = {}}, {})
-      .value_or("rows that JSON cannot represent");
+  std::string text = api::render({.result = &rows, .error = {}, .time = {}, .raft_index = {}}, {})
+                         .value_or("rows that JSON cannot represent");
+  // An invalid byte is rendered as an escape, and the character that stands for it is not.
+  constexpr std::string_view kEscape = "\\ufffd";
+  for (std::size_t at = text.find(kEscape); at != std::string::npos; at = text.find(kEscape, at))
+    text.replace(at, kEscape.size(), kReplacementCharacter);
+  return text;
 }
 
 }  // namespace
