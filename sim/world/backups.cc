@@ -12,9 +12,12 @@
 #include "sim/judges/admin/upload_oracle.h"
 #include "sim/judges/committed_log.h"
 #include "sim/world/archive.h"
+#include "sim/world/backup/archive_drills.h"
 #include "sim/world/backup/choice_drills.h"
 #include "sim/world/backup/key_drill.h"
 #include "sim/world/backup/recovery_drill.h"
+#include "sim/world/backup/restore_drills.h"
+#include "sim/world/backup/upload_drills.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -29,6 +32,16 @@ api::BackupOptions draw_backup_options(Rng rng) {
   return {.key = kBackupKey,
           .interval = milliseconds(rng.between(500, 4'000)),
           .vacuum = rng.chance(1, 6)};
+}
+
+// Runs each drill in half of the seeds. A drill provokes its situation nearly every time.
+void run_some(const BackupSite& site, const Rng& rng,
+              std::initializer_list<void (*)(const BackupSite&, Rng)> drills) {
+  std::uint64_t number = 0;
+  for (const auto drill : drills) {
+    Rng own = rng.derive("drill", number++);
+    if (own.chance(1, 2) && !site.violations.any()) drill(site, own);
+  }
 }
 
 }  // namespace
@@ -74,11 +87,12 @@ class SimBackups::Run {
   }
 
   void run_side_drills() {
-    run_key_drill(site_, rng_.derive("keys"));
-    if (!world_.violations().any()) run_shared_backup_drill(site_, rng_.derive("shared"));
-    for (const bool may_list : {true, false})
-      if (!world_.violations().any())
-        run_clock_drill(site_, rng_.derive("clock", may_list ? 1 : 0), may_list);
+    run_some(site_, rng_.derive("side drills"),
+             {run_key_drill, run_shared_backup_drill,
+              [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, true); },
+              [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, false); },
+              run_schedule_drill, run_deposed_leader_drill, run_unusable_backup_drill,
+              run_restore_race_drill, run_old_disks_drill});
   }
 
  private:
@@ -93,7 +107,8 @@ class SimBackups::Run {
     world_.run_for(seconds(1));
     // The cluster may have no room left for the mark.
     if (!ask("/db/execute",
-             fmt::format("CREATE TABLE IF NOT EXISTS drill AS SELECT '{}' AS mark", kLastMark)))
+             fmt::format("CREATE TABLE IF NOT EXISTS drill AS SELECT '{}' AS mark", kLastMark)) &&
+        excluded("drills whose own requests fail"))
       return std::nullopt;
     if (!expect_backup("a write")) return std::nullopt;
     if (bucket_.store().options().may_read ? !check_mending() : !check_upload_only())
@@ -108,7 +123,7 @@ class SimBackups::Run {
     for (std::size_t i = 0; i < world_.size(); ++i) world_.crash(i, {}, std::nullopt);
     world_.run_for(seconds(1));
     // If the staging copy uploaded first, the operator has to say which cluster is production.
-    if (staging_)
+    if (staging_ && excluded("refused recoveries"))
       std::erase_if(bucket_.store().objects(),
                     [](const auto& each) { return each.first.contains(".noticed-"); });
     drill_ = std::make_unique<RecoveryDrill>(
@@ -289,9 +304,9 @@ void SimBackups::finish() {
   if (run_ && !world_.violations().any()) run_->run_side_drills();
   SimStore* const archive = world_.archive().store();
   if (archive == nullptr || world_.violations().any()) return;
-  run_staging_drill(
-      {world_.queue(), world_.trace(), world_.violations(), *archive, calm_swarm().node},
-      world_.rng().derive("staging drill"));
+  run_some({world_.queue(), world_.trace(), world_.violations(), *archive, calm_swarm().node},
+           world_.rng().derive("archive drills"),
+           {run_staging_drill, run_backlog_drill, run_damage_drill, run_restore_point_drill});
 }
 
 }  // namespace lockstep::sim

@@ -1,12 +1,15 @@
-// The drills of staging copies, clocks and keys pass, and find each of their injected bugs.
+// The drills of the archive and of backups pass, and find each of their injected bugs.
 #include <gtest/gtest.h>
 
 #include <cstdint>
 #include <string>
 
 #include "base/bugs.h"
+#include "sim/world/backup/archive_drills.h"
 #include "sim/world/backup/choice_drills.h"
 #include "sim/world/backup/key_drill.h"
+#include "sim/world/backup/restore_drills.h"
+#include "sim/world/backup/upload_drills.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
@@ -68,6 +71,22 @@ TEST(BackupDrills, keys_can_be_rotated_and_lost) {
   expect_found(run_key_drill, "undecryptable_backup_replaced", "good backup lost");
   expect_found(run_key_drill, "missing_key_unreported", "backup status is wrong");
   expect_found(run_key_drill, "lost_key_blocks_archive", "archive does not catch up");
+}
+
+TEST(BackupDrills, the_archive_survives_a_backlog_damage_and_old_disks) {
+  for (const Drill drill :
+       {run_backlog_drill, run_damage_drill, run_restore_point_drill, run_old_disks_drill})
+    EXPECT_EQ(first_violation(drill, 2), "");
+  expect_found(run_backlog_drill, "archive_follower_forgets", "archive loses part of its window");
+  expect_found(run_restore_point_drill, "restore_drops_settings",
+               "restored cluster has other settings");
+}
+
+TEST(BackupDrills, backups_are_timely_and_restores_overwrite_nothing) {
+  for (const Drill drill : {run_schedule_drill, run_deposed_leader_drill, run_unusable_backup_drill,
+                            run_restore_race_drill})
+    EXPECT_EQ(first_violation(drill, 2), "");
+  expect_found(run_unusable_backup_drill, "unreadable_backup_absent", "ready without the backup");
 }
 
 }  // namespace THIS_FILE

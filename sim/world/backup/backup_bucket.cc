@@ -95,8 +95,12 @@ void BackupBucket::judge(const std::string& key, const SimStore::Object* next) {
     return violations_.report(
         queue_.now(), "backup replaced after a failed restore",
         fmt::format("{} was replaced by a cluster that could not restore it", key));
-  const std::string owner = api::decode_label(old.label).cluster;
-  if (next != nullptr && api::decode_label(next->label).cluster == owner &&
+  const api::BackupLabel replaced = api::decode_label(old.label);
+  const std::string& owner = replaced.cluster;
+  const api::BackupLabel label =
+      next != nullptr ? api::decode_label(next->label) : api::BackupLabel{};
+  // A cluster may replace its own backup, but a deposed leader not that of its successor.
+  if (next != nullptr && label.cluster == owner && label.term >= replaced.term &&
       excluded("the owner of a backup"))
     return;
   // Credentials that may not read cannot copy. Nor can a cluster keep a backup that arrived between

@@ -19,6 +19,7 @@ BackupProcess::BackupProcess(Wiring wiring, Machine& machine, const BackupFlags&
   if (flags.restore) {
     restore_.emplace(env_, wiring.store, *flags.restore, options.seed, std::move(wiring.fatal));
     restore_->record_lineage_in(wiring.archive);
+    if (flags.backup) restore_->inherit_rivals_in(wiring.store, flags.backup->key);
     CHECK(restore_->prepare(machine.disk()));
     options.restore = restore_->gate();
   }

@@ -12,6 +12,7 @@
 #include "api/backup/backup_names.h"
 #include "node/recovery/verify.h"
 #include "sim/machine/store/memory_store.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/backup/drill_site.h"
 
 namespace lockstep::sim {
@@ -22,14 +23,14 @@ constexpr Duration kStagingRetention = seconds(2);
 // It exceeds the difference between the clocks of two side clusters.
 constexpr Duration kBetweenClusters = milliseconds(500);
 // The bucket tells the requests of the restore-only copy from others by this number.
-constexpr std::size_t kHarmlessCopyClient = 200;
+constexpr std::size_t kHarmlessCopyClient = 1'000;
 
 class StagingDrill {
  public:
   StagingDrill(const BackupSite& site, Rng rng) : rng_(rng), site_(site, rng.derive("drill")) {
     if (rng_.chance(1, 2)) shape_.key_file = fmt::format("{:064x}", rng_.next());
     site_.store().options().incomplete_listings_per_100 = 20;
-    site_.store().observe([this](std::size_t client, const std::string& key, const auto*) {
+    site_.observe([this](std::size_t client, const std::string& key, const auto*) {
       site_.expect(kWrongCluster, client < kHarmlessCopyClient,
                    "a staging copy that has only -auto-restore changed production's " + key);
     });
@@ -48,7 +49,8 @@ class StagingDrill {
     if (!check_verification(cluster_id(*copy))) return;
     production.stop();
     const auto recovered = site_.try_recovery(restore_only());
-    if (!site_.expect(kWrongCluster, !recovered || recovered == expected,
+    if (!site_.expect(kWrongCluster,
+                      recovered ? recovered == expected : excluded("refused recoveries"),
                       fmt::format("the recovery of an idle production with {} gave {}", *expected,
                                   recovered.value_or(""))))
       return;
@@ -198,9 +200,23 @@ void run_shared_backup_drill(const BackupSite& site, Rng rng) {
   drill.pass(kSettling);
   (is_copy_last ? copy : production).stop();
   const auto recovered = drill.try_recovery({.flags = {.restore = flags.restore}});
-  drill.expect(kWrongCluster, recovered ? recovered == expected : is_copy_last,
+  drill.expect(kWrongCluster,
+               recovered ? recovered == expected : is_copy_last && excluded("refused recoveries"),
                fmt::format("after a staging copy shared its backups, the recovery of {} gave {}",
                            *expected, recovered.value_or("a refusal")));
+  if (is_copy_last || recovered != expected) return;
+  // The copy outlives production, and must not make production's successor look like a copy.
+  SideCluster& successor = drill.add({.flags = flags});
+  if (!drill.add_mark(successor, "successor")) return;
+  drill.pass(kSettling);
+  copy.start();
+  drill.pass(kSettling);
+  copy.stop();
+  drill.pass(kSettling);
+  successor.stop();
+  const auto again = drill.try_recovery({.flags = {.restore = flags.restore}});
+  drill.expect(kWrongCluster, again == "mark_production,mark_successor",
+               "the recovery of production's successor gave " + again.value_or("a refusal"));
 }
 
 void run_clock_drill(const BackupSite& site, Rng rng, bool may_list) {
@@ -230,15 +246,16 @@ void run_clock_drill(const BackupSite& site, Rng rng, bool may_list) {
   };
   const Duration ahead = rng.chance(1, 2) ? Duration(std::chrono::days(400))
                                           : Duration(seconds(rng.between(200, 7'200)));
-  if (!back_up("before")) return;
+  const auto expect_old = [&](const std::string& mark) {
+    const auto& [name, object] = *backup_with(mark);
+    const Status fresh =
+        node::check_age(name, api::decode_label(object.label).time, drill.wall(), kMaxAge);
+    return drill.expect("backup status is wrong", !fresh,
+                        fmt::format("{} passes for less than 1 s old, although it is older", name));
+  };
+  if (!back_up("before") || !expect_old("before")) return;
   cluster.jump_wall(ahead);
-  if (!back_up("ahead")) return;
-  const auto& [name, object] = *backup_with("ahead");
-  const Status fresh =
-      node::check_age(name, api::decode_label(object.label).time, drill.wall(), kMaxAge);
-  if (!drill.expect("backup status is wrong", !fresh,
-                    fmt::format("{} passes for less than 1 s old, although it is older", name)))
-    return;
+  if (!back_up("ahead") || !expect_old("ahead")) return;
   cluster.jump_wall(-ahead);
   if (!may_list || rng.chance(1, 2)) {
     cluster.stop();
@@ -255,7 +272,7 @@ void run_clock_drill(const BackupSite& site, Rng rng, bool may_list) {
       {.flags = {.restore = api::AutoRestoreOptions{.key = kKey, .timestamp = true}},
        .wall_offset = has_time_come ? 2 * ahead : Duration{}});
   // Then nothing shows any more that the clock was wrong, and a refusal is right.
-  const bool may_refuse = has_time_come && !may_list;
+  const bool may_refuse = has_time_come && !may_list && excluded("refused recoveries");
   drill.expect("good backup lost", recovered ? recovered == expected : may_refuse,
                fmt::format("after a clock ran ahead, the recovery of {} gave {}", *expected,
                            recovered.value_or("a refusal")));

@@ -15,7 +15,7 @@ void run_staging_drill(const BackupSite& site, Rng rng);
 
 // A staging copy shares the name of production's backups, and uploads last. A recovery must not
 // take its backup. If production uploads last under a name without timestamps, a recovery must take
-// that.
+// that, and later the backup of production's successor.
 void run_shared_backup_drill(const BackupSite& site, Rng rng);
 
 // A cluster makes timestamped backups while its clock runs ahead for a time. Such a backup must

@@ -70,13 +70,12 @@ class KeyDrill {
                                                       .base_interval = seconds(3),
                                                       .retention = seconds(6)},
                        .key_file = old_.line})) {
-    site_.store().observe(
-        [this](std::size_t, const std::string& key, const SimStore::Object* next) {
-          if (next == nullptr) return;
-          site_.expect("backup readable without its key",
-                       !key_id_of(*next).empty() && !next->bytes.contains("mark_"),
-                       key + " was stored without encryption");
-        });
+    site_.observe([this](std::size_t, const std::string& key, const SimStore::Object* next) {
+      if (next == nullptr) return;
+      site_.expect("backup readable without its key",
+                   !key_id_of(*next).empty() && !next->bytes.contains("mark_"),
+                   key + " was stored without encryption");
+    });
   }
 
   void run() {
@@ -101,19 +100,16 @@ class KeyDrill {
   }
 
   // The backup that a restore takes, or null.
-  const SimStore::Object* newest_backup() {
-    const SimStore::Object* newest = nullptr;
-    for (const auto& [key, object] : site_.store().objects())
+  SimStore::Object* newest_backup() {
+    SimStore::Object* newest = nullptr;
+    for (auto& [key, object] : site_.store().objects())
       if (key.starts_with(kKeyedFolder) && key.ends_with("db.sqlite")) newest = &object;
     return newest;
   }
 
   // The conditions read the whole bucket, so they are not checked after every event.
   bool poll(const std::function<bool()>& condition) {
-    constexpr Duration kStep = milliseconds(250);
-    for (Duration waited{}; waited < kRotationBound && !condition(); waited += kStep)
-      site_.pass(kStep);
-    return condition();
+    return site_.poll(condition, milliseconds(250), kRotationBound);
   }
 
   bool expect_backup_with(const DrillKey& key) {
@@ -227,6 +223,20 @@ class KeyDrill {
          .key_file = rng_.chance(1, 2) ? old_.line : ""});
     site_.expect("backup readable without its key", !without_key,
                  "a cluster without the backup's key started with " + without_key.value_or(""));
+    check_tampering(keys);
+  }
+
+  // Most bytes of the backup are unused space, in which the checks of a load see no change.
+  void check_tampering(const std::string& keys) {
+    std::string& bytes = newest_backup()->bytes;
+    if (rng_.chance(1, 2))
+      bytes[rng_.below(bytes.size())] ^= 1;
+    else
+      bytes.resize(bytes.size() - rng_.between(1, 32));
+    const api::AutoRestoreOptions restore{.key = kKeyedBackup, .timestamp = has_timestamps_};
+    const auto recovered = site_.try_recovery({.flags = {.restore = restore}, .key_file = keys});
+    site_.expect("ready without the backup", !recovered,
+                 "a cluster started although its encrypted backup had been changed");
   }
 
   Rng rng_;

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "api/backup/backup_names.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/backup/restore_drills.h"
 
 namespace lockstep::sim {
@@ -92,17 +93,20 @@ bool RecoveryDrill::start_cluster() {
 void RecoveryDrill::check_ready_node(std::size_t index) {
   if (backup_ != Backup::intact) return;
   const std::string name = cluster_->machine(index).name();
-  const auto settings = cluster_->machine(index).node().status().settings;
   const std::string path = "/db/query?level=none";
   cluster_->send(index, path, "SELECT count(*) FROM sqlite_schema WHERE name = 'drill'",
-                 [this, name, settings](const std::string& body) {
+                 [this, name](const std::string& body) {
                    expect("ready without the backup", body.contains("[[1]]"),
                           name + " is ready, but its database is empty although a backup exists");
-                   expect("restored cluster has other settings",
-                          settings && settings->foreign_keys == original_.foreign_keys,
-                          fmt::format("{} is ready, but not with foreign_keys = {}", name,
-                                      original_.foreign_keys));
                  });
+  const auto check_settings = [this, name](const std::optional<std::string>& body) {
+    const std::string right = fmt::format(R"("foreign_keys":{})", original_.foreign_keys);
+    if (body)
+      expect("restored cluster has other settings", body->contains(right),
+             fmt::format("{} is ready, but its settings lack {}: {}", name, right, *body));
+  };
+  cluster_->send(index, {.method = "GET", .target = "/settings", .headers = {}, .body = ""},
+                 check_settings);
   cluster_->send(index, path, kTablesQuery, [this, name](const std::string& body) {
     expect("ready without the backup", body == original_.tables,
            fmt::format("{} has {} instead of {}", name, body, original_.tables));
@@ -121,6 +125,7 @@ void RecoveryDrill::check_restarts() {
     expect("commit not backed up in time", bucket_.has_mark(mark),
            fmt::format("'{}' is in no backup 2 s after the cluster restarted", mark));
   }
+  static_assert(excluded("the count of maintenance runs"));
   expect("maintenance did not run", cluster_->vacuums() > vacuums,
          "a cluster that restarts more often than the interval ran no VACUUM in three intervals");
 }

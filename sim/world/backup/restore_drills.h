@@ -18,6 +18,14 @@ void run_timestamp_drill(const BackupSite& site, Rng rng);
 // backup must keep that commit.
 void run_handover_drill(const BackupSite& site, Rng rng);
 
+// A cluster with an empty database must leave a backup alone. Then the backup is damaged, renamed
+// or made unreadable, and a new cluster must refuse to start rather than have other data.
+void run_unusable_backup_drill(const BackupSite& site, Rng rng);
+
+// A client writes as soon as a restoring cluster lets it, while the first leader may be stalled in
+// its load, deposed and elected again. Neither that nor a restart may restore over a write.
+void run_restore_race_drill(const BackupSite& site, Rng rng);
+
 struct ArchivedCluster {
   std::string prefix;    // Of the archive in the bucket.
   std::string history;   // The one to restore, or "" if the restore has no choice.

@@ -50,7 +50,7 @@ SideCluster::SideCluster(const BackupSite& site, Shape shape, Rng rng)
 
 env::StoreWorkers& SideCluster::connect(std::size_t index, std::size_t threads) {
   env::StoreWorkers& plain = site_.store.connect(
-      shape_.store_client + index, threads, [this, index] { return machines_[index]->gate(); });
+      store_client(index), threads, [this, index] { return machines_[index]->gate(); });
   const Rng salts = rng_.derive("salts", connections_.size());
   return *connections_.emplace_back(
       std::make_unique<EncryptedWorkers>(plain, simulated_encryption(key_files_[index], salts)));
@@ -121,9 +121,26 @@ void SideCluster::crash(std::size_t index, Crash how, Duration restart_after) {
   site_.queue.after(restart_after, [this, index] { start_machine(index); });
 }
 
-void SideCluster::step_down(std::size_t index) {
+void SideCluster::step_down(std::size_t index, std::optional<std::size_t> successor) {
+  std::optional<NodeId> target;
+  if (successor) target = NodeId{machines_[*successor]->name()};
   machines_[index]->as_step(
-      [](node::Node& node) { node.transfer_leadership(std::nullopt, [](const Status&) {}); });
+      [target](node::Node& node) { node.transfer_leadership(target, [](const Status&) {}); });
+}
+
+void SideCluster::save_disks() {
+  CHECK(is_stopped_);
+  saved_disks_.clear();
+  for (const auto& machine : machines_)
+    saved_disks_.emplace_back(std::make_unique<SimDisk>(Rng(1)))->copy_from(machine->disk());
+}
+
+void SideCluster::restore_disks() {
+  CHECK(is_stopped_);
+  for (std::size_t i = 0; i < size(); ++i) {
+    machines_[i]->disk().wipe();
+    machines_[i]->disk().copy_from(*saved_disks_.at(i));
+  }
 }
 
 void SideCluster::set_keys(const std::string& text) {
@@ -134,16 +151,27 @@ void SideCluster::jump_wall(Duration by) {
   for (const auto& machine : machines_) machine->jump_wall(by / milliseconds(1));
 }
 
+api::Request SideCluster::statement(const std::string& path, const std::string& sql) {
+  return {.method = "POST",
+          .target = path,
+          .headers = {{"content-type", "application/json"}},
+          .body = fmt::format(R"(["{}"])", sql)};
+}
+
 void SideCluster::send(std::size_t index, const std::string& path, const std::string& sql,
                        std::function<void(const std::string&)> done) {
-  machines_[index]->handle({.method = "POST",
-                            .target = path,
-                            .headers = {{"content-type", "application/json"}},
-                            .body = fmt::format(R"(["{}"])", sql)},
-                           [done = std::move(done)](const api::Response& response) {
-                             if (response.status == 200 && !response.body.contains("\"error\""))
-                               done(response.body);
-                           });
+  send(index, statement(path, sql), [done = std::move(done)](std::optional<std::string> body) {
+    if (body) done(*body);
+  });
+}
+
+void SideCluster::send(std::size_t index, api::Request request,
+                       std::function<void(std::optional<std::string>)> done) {
+  machines_[index]->handle(
+      std::move(request), [done = std::move(done)](const api::Response& response) {
+        const bool is_done = response.status / 100 == 2 && !response.body.contains("\"error\"");
+        done(is_done ? std::optional(response.body) : std::nullopt);
+      });
 }
 
 bool SideCluster::is_ready() const {

@@ -53,8 +53,18 @@ class SideCluster final : public MachineHost {
   // Kills every node, until start() is called again.
   void stop();
   void crash(std::size_t index, Crash how, Duration restart_after);
-  // Asks this node to hand its leadership to another voter.
-  void step_down(std::size_t index);
+  // Asks this node to hand its leadership to `successor`, or to any other voter.
+  void step_down(std::size_t index, std::optional<std::size_t> successor = {});
+  // Cuts this node off from the others, but not from the bucket.
+  void isolate(std::size_t index) { network_.split(std::uint64_t{1} << index); }
+  void stall(std::size_t index, env::LaneKind lane, Duration span) {
+    machines_[index]->stall(lane, span);
+  }
+  // This node keeps no entries for the archive, as if its disk were nearly full.
+  void drop_backlog(std::size_t index) { archives_[index]->policy.backlog_bytes_max = 0; }
+  // Copies every disk, and goes back to those copies. Precondition: the cluster is stopped.
+  void save_disks();
+  void restore_disks();
   // These replace the key file of every node, or of one.
   void set_keys(const std::string& text);
   void set_keys(std::size_t index, const std::string& text) { *key_files_[index] = text; }
@@ -62,9 +72,17 @@ class SideCluster final : public MachineHost {
   // Sends one statement to `path`. `done` gets the body of a response without an error.
   void send(std::size_t index, const std::string& path, const std::string& sql,
             std::function<void(const std::string&)> done);
+  // `done` gets nullopt for an error. It is not called if the node is down, or dies.
+  void send(std::size_t index, api::Request request,
+            std::function<void(std::optional<std::string>)> done);
+  static api::Request statement(const std::string& path, const std::string& sql);
 
   [[nodiscard]] std::size_t size() const { return machines_.size(); }
   [[nodiscard]] const Machine& machine(std::size_t index) const { return *machines_[index]; }
+  // The number by which the store knows this machine.
+  [[nodiscard]] std::size_t store_client(std::size_t index) const {
+    return shape_.store_client + index;
+  }
   [[nodiscard]] bool is_ready() const;
   [[nodiscard]] std::optional<std::size_t> leader() const;
   [[nodiscard]] const BackupProcess& process(std::size_t index) const { return *processes_[index]; }
@@ -102,6 +120,7 @@ class SideCluster final : public MachineHost {
   std::vector<std::unique_ptr<node::ArchiveTarget>> archives_;  // They are null without an archive.
   std::vector<std::unique_ptr<BackupProcess>> processes_;
   std::vector<std::unique_ptr<Machine>> machines_;
+  std::vector<std::unique_ptr<SimDisk>> saved_disks_;
   std::vector<std::uint64_t> ready_starts_;  // The last start of each machine that became ready.
   std::uint64_t earlier_vacuums_ = 0;
   std::string last_exit_;
