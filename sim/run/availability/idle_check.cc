@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/instruments.h"
 #include "node/stream/streams.h"
 #include "storage/log/log_format.h"
 #include "storage/log/spares.h"
@@ -20,6 +21,7 @@ constexpr Rule kNotReleased{"resource not released"};
 // An upload ends 60 s after its last byte. If the leader is not told, it drops the chunks after
 // another 90 s.
 constexpr Duration kReleaseBound = seconds(160);
+constexpr Tunable<std::size_t> kSpareSegments{"log_spare_segments", 2};
 constexpr Duration kFirstPoll = milliseconds(20);
 constexpr Duration kPollMax = seconds(1);
 
@@ -55,8 +57,7 @@ std::string left_on_disk(Machine& machine, LogIndex first_index) {
   for (const std::string& name : machine.disk().names()) {
     if (storage::Spares::is_spare(name)) {
       // One more may have been written ahead, and waits for the next append.
-      if (++spares > storage::kSparesMax + 1)
-        return fmt::format("it has {} spare segments", spares);
+      if (++spares > kSpareSegments() + 1) return fmt::format("it has {} spare segments", spares);
     } else if (name.starts_with("tmp.")) {
       return fmt::format("the file {} is left", name);
     } else if (name.starts_with("log-") && ++segments == 2) {
