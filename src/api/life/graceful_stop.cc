@@ -34,11 +34,18 @@ bool can_hand_over(const node::NodeStatus& status) {
   return status.role == raft::Role::leader && has_other_voters(status);
 }
 
-// Whether the node has a read or a write that arrived at least `age` ago.
-bool runs_statement_of_age(const node::Node* node, Duration age) {
+// Whether the node has a read or a write that arrived at least `age` ago. The transaction that
+// holds the writer is listed as a write, but does not count once its client is silent for
+// `idle_limit`.
+bool runs_statement_of_age(node::Node* node, Duration age, Duration idle_limit) {
+  if (node == nullptr) return false;
+  const auto writer = node->streams().status().writer;
   const auto is_old = [age](const node::RequestStatus& each) { return each.age >= age; };
-  return node != nullptr && (std::ranges::any_of(node->slow_reads(), is_old) ||
-                             std::ranges::any_of(node->writes(), is_old));
+  const auto is_old_write = [&](const node::RequestStatus& each) {
+    return is_old(each) && !(writer && writer->write_id == each.id && writer->idle >= idle_limit);
+  };
+  return std::ranges::any_of(node->slow_reads(), is_old) ||
+         std::ranges::any_of(node->writes(), is_old_write);
 }
 
 wire::Forward remove_request(const NodeId& id, const std::string& user) {
@@ -86,13 +93,14 @@ void GracefulStop::begin(std::function<void(Status)> done) {
   // closing of the port would end those that still run, so these extend the delay.
   turns_.at(clock_.now() + options_.delay, life_.guard([this] {
     const TimePoint began = clock_.now();
-    if (!runs_statement_of_age(node_(), {}) || LOCKSTEP_BUG(stop_cuts_long_statement))
+    if (!runs_statement_of_age(node_(), {}, options_.idle_limit) ||
+        LOCKSTEP_BUG(stop_cuts_long_statement))
       return flush_queue();
     const Duration limit = options_.transactions_limit / 2;
     go_on_ = next(limit, &GracefulStop::flush_queue);
     go_on_when([this, began] {
       waited_for_transactions_ = clock_.now() - began;
-      return !runs_statement_of_age(node_(), waited_for_transactions_);
+      return !runs_statement_of_age(node_(), waited_for_transactions_, options_.idle_limit);
     });
   }));
 }

@@ -120,6 +120,25 @@ TEST_F(LifeCycle, a_removed_node_stops_if_it_is_told_to) {
   EXPECT_TRUE(world->life_oracle().last_stop(follower).status);
 }
 
+TEST_F(LifeCycle, a_shutdown_delay_is_not_extended_for_a_silent_transaction) {
+  Swarm swarm = calm_swarm();
+  swarm.life.shutdown_delay = milliseconds(100);
+  begin(swarm, 1);
+  const std::size_t leader = *world->leader();
+  const api::Request request{.method = "POST",
+                             .target = "/v2/pipeline",
+                             .headers = {{"content-type", "application/json"}},
+                             .body = R"j({"requests": [
+        {"type": "execute", "stmt": {"sql": "BEGIN"}},
+        {"type": "execute", "stmt": {"sql": "INSERT INTO queued(tag) VALUES(1)"}}]})j"};
+  ASSERT_EQ(world->ask(leader, request).value().status, 200u);
+  const TimePoint began = world->now();
+  world->stop(leader, false, std::nullopt);
+  ASSERT_TRUE(exits(leader)) << violation();
+  EXPECT_GE(world->now() - began, milliseconds(1'900));
+  EXPECT_LT(world->now() - began, seconds(3));
+}
+
 class Rejoining : public LifeCycle {
  protected:
   // Removes n3 as soon as it is ready after a restart, and returns whether it is a member later.
