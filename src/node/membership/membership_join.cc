@@ -237,7 +237,12 @@ bool MembershipDesk::is_confirmed(const wire::JoinAsk& ask) {
   }
   const auto known = echoes_.find(ask.member.id);
   if (known == echoes_.end() || known->second.life != ask.id) {
-    if (echoes_.size() >= kEchoesMax()) echoes_.clear();  // Who waits for one asks again.
+    if (echoes_.size() >= kEchoesMax()) {
+      // The reply to an evicted challenge must not evict others: the nodes would keep displacing
+      // each other without a pause. The sender asks again at its next tick.
+      if (ask.echo != 0) return false;
+      echoes_.clear();
+    }
     echoes_[ask.member.id] = {.life = ask.id, .value = echo_rng_.next() | 1};
   }
   consensus_.post_to(ask.member.address, ask.member.id,

@@ -139,6 +139,16 @@ TEST_F(LifeCycle, a_shutdown_delay_is_not_extended_for_a_silent_transaction) {
   EXPECT_LT(world->now() - began, seconds(3));
 }
 
+TEST_F(LifeCycle, more_joining_nodes_than_challenges_cause_no_message_storm) {
+  Swarm swarm = calm_swarm();
+  swarm.nodes = 5;
+  swarm.network.double_per_10k = 2'000;
+  swarm.tunables["join_challenges"] = 1;
+  begin(swarm, 1);
+  EXPECT_TRUE(world->converged()) << violation();
+  EXPECT_LT(world->network().frames_sent(), 5'000u);
+}
+
 class Rejoining : public LifeCycle {
  protected:
   // Removes n3 as soon as it is ready after a restart, and returns whether it is a member later.
