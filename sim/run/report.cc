@@ -219,9 +219,8 @@ std::string describe(const SweepReport& report, bool stats) {
   else if (report.seeds >= SweepReport::kCoverageNoteSeeds)
     text += coverage_line(report.never_reached(), false);
   if (report.tries_all && report.seeds >= SweepReport::kCoverageNoteSeeds)
-    if (const auto rare = report.coverage.rare_defences(report.seeds); !rare.empty())
-      text += fmt::format("note: defensive branches that fewer than 10 in 1,000 seeds took: {}\n",
-                          fmt::join(rare, "; "));
+    for (const std::string& rare : report.coverage.rare_defences(report.seeds))
+      text += "note: fewer than 10 in 1,000 seeds took the defensive branch " + rare + "\n";
   const bool toothless = report.staleness.stale[0] == 0 || report.staleness.stale[1] == 0;
   if (report.tries_all && report.seeds >= kTeethSeeds && toothless) {
     text +=

@@ -100,7 +100,7 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
     if (judged[i] == 0 && std::ranges::count(kRulesOfOtherModes, i, &Rule::number) == 0)
       names.push_back("invariant: " + std::string(kRules[i]));
   for (std::size_t i = 0; i < instruments.tunables.size(); ++i)
-    if (instruments.tunables[i] == 0)
+    if (instruments.tunables[i] == 0 && seeds >= kSeedsForRare)
       names.push_back("tunable: " + std::string(tunable_rows()[i].name));
   for (std::size_t i = 0; i < instruments.defences.size(); ++i)
     if (instruments.defences[i] == 0)
@@ -112,7 +112,8 @@ std::vector<std::string> Coverage::rare_defences(std::uint64_t seeds) const {
   std::vector<std::string> names;
   for (std::size_t i = 0; i < instruments.defences.size(); ++i)
     if (const std::uint64_t count = instruments.defences[i]; count * 100 < seeds)
-      names.push_back(fmt::format("{} ({})", defence_rows()[i].name, count));
+      names.push_back(
+          fmt::format("{} ({}): {}", defence_rows()[i].name, count, defence_rows()[i].story));
   return names;
 }
 

@@ -27,7 +27,7 @@ struct Coverage {
   // Names of what never had an effect, or was never judged, though so many seeds should have seen
   // it.
   [[nodiscard]] std::vector<std::string> missing(std::uint64_t seeds) const;
-  // "NAME (N)" for each defensive branch that fewer than 1 in 100 of so many seeds took.
+  // "NAME (N): STORY" for each defensive branch that fewer than 1 in 100 of `seeds` took.
   [[nodiscard]] std::vector<std::string> rare_defences(std::uint64_t seeds) const;
 };
 
