@@ -92,7 +92,7 @@ Swarm draw_availability_swarm(Rng& rng) {
 // seeds have neither.
 void draw_aimed_faults(Rng rng, Swarm& swarm) {
   if (swarm.any_fault() && rng.chance(swarm.tunables.empty() ? 1 : 6, 8))
-    swarm.aimed_faults_max = rng.between(4, 10);
+    swarm.aimed_faults_max = rng.between(6, 10);
 }
 
 }  // namespace

@@ -83,7 +83,7 @@ unsigned moment_weight(Trigger moment, const Swarm& swarm) {
     case Trigger::stop:
       return when(swarm.draws(Fault::stop), 8);
     case Trigger::forced_recovery:
-      return when(swarm.draws(Fault::recover), 20);
+      return when(swarm.draws(Fault::recover), 12);
     case Trigger::transfer:
       return when(has_peers && (swarm.draws(Fault::hand_over) || swarm.draws(Fault::stop)), 8);
     case Trigger::commit:
@@ -316,6 +316,12 @@ PlanStep draw_aimed_step(Rng& rng, const Swarm& swarm, const Aim& aim, std::size
   const auto& types = param_info(Param::message).choices;
   const auto type = std::ranges::find(types, aim.message);
   return step.set_index(Param::message, static_cast<std::size_t>(type - types.begin()));
+}
+
+std::optional<Fault> provoking_fault(const Aim& aim, const Swarm& swarm) {
+  if (aim.moment == Trigger::forced_recovery) return Fault::recover;
+  if (aim.moment != Trigger::repair) return std::nullopt;
+  return swarm.draws(Fault::bit_rot) ? Fault::bit_rot : Fault::roll_back;
 }
 
 Sign probe_of(Trigger moment) {

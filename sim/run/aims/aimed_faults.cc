@@ -92,6 +92,10 @@ void AimedFaults::on_moment(const Cause& cause, std::optional<std::size_t> peer,
   if (found == armed_.end()) return;
   Armed armed = *found;
   armed_.erase(found);
+  // The last faults are kept for the aims whose moments have not come yet.
+  const auto waiting = std::ranges::count(armed_, kShotsPerAim, &Armed::shots);
+  const bool repeats = !armed.is_follow_up && armed.shots < kShotsPerAim;
+  if (repeats && std::cmp_less_equal(faults_left_, waiting)) return watch_messages();
   fire(armed, cause, peer);
   if (--armed.shots > 0) {
     armed.from = draw_time_within((armed.until - now) / (is_frequent(armed.aim) ? 2 : 8));

@@ -77,9 +77,19 @@ void Nemesis::start(TimePoint until) {
   react_to_admissions();
   react_to_stream_commits();
   schedule();
-  if (!aimed_) return;
+  if (aimed_) start_aims();
+}
+
+void Nemesis::start_aims() {
   Rng rng = world_.rng().derive("aims");
-  aimed_->start(draw_aims(rng, world_.swarm()), until);
+  const std::vector<Aim> aims = draw_aims(rng, world_.swarm());
+  aimed_->start(aims, until_);
+  const auto first_half = static_cast<std::uint64_t>((until_ - world_.now()).count()) / 2;
+  for (const Aim& aim : aims)
+    if (const auto fault = provoking_fault(aim, world_.swarm()))
+      world_.queue().after(Duration(rng.below(first_half + 1)), [this, fault] {
+        if (wants(*fault)) strike(*fault);
+      });
 }
 
 void Nemesis::stop() {

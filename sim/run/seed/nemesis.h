@@ -40,6 +40,7 @@ class Nemesis {
 
  private:
   void schedule();
+  void start_aims();
   void react_to_promises();
   void react_to_admissions();
   void react_to_leaders();
