@@ -5,7 +5,7 @@
 {"log_cached_batch_bytes", 100, 16 << 10},
 {"log_page_cache_bytes", 4 << 10, 32 << 10},
 {"log_preallocation_write_bytes", 4 << 10, 32 << 10},
-{"log_spare_segments", 1, 2},
+{"log_spare_segments", 1, 6},
 
 // The WAL, checkpoints and page checksums.
 {"wal_write_bytes", 2 << 10, 32 << 10},
