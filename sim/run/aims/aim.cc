@@ -79,7 +79,7 @@ unsigned moment_weight(Trigger moment, const Swarm& swarm) {
                                       swarm.draws(Fault::snapshot) || swarm.draws(Fault::bit_rot));
   switch (moment) {
     case Trigger::repair:
-      return when(swarm.draws(Fault::bit_rot) || swarm.draws(Fault::roll_back), 40);
+      return swarm.draws(Fault::bit_rot) ? 200 : when(swarm.draws(Fault::roll_back), 20);
     case Trigger::stop:
       return when(swarm.draws(Fault::stop), 8);
     case Trigger::forced_recovery:
@@ -91,7 +91,7 @@ unsigned moment_weight(Trigger moment, const Swarm& swarm) {
     case Trigger::keyed_commit:
       return when(has_streams && has_peers, 15);
     case Trigger::commit_proposed:
-      return when(swarm.hrana_clients, 30);
+      return when(swarm.hrana_clients, 60);
     case Trigger::retry:
       return has_streams ? 12 : 3;
     case Trigger::store_request:
@@ -318,10 +318,12 @@ PlanStep draw_aimed_step(Rng& rng, const Swarm& swarm, const Aim& aim, std::size
   return step.set_index(Param::message, static_cast<std::size_t>(type - types.begin()));
 }
 
-std::optional<Fault> provoking_fault(const Aim& aim, const Swarm& swarm) {
-  if (aim.moment == Trigger::forced_recovery) return Fault::recover;
-  if (aim.moment != Trigger::repair) return std::nullopt;
-  return swarm.draws(Fault::bit_rot) ? Fault::bit_rot : Fault::roll_back;
+std::vector<Fault> provoking_faults(const Aim& aim, const Swarm& swarm) {
+  if (aim.moment == Trigger::forced_recovery) return {Fault::recover};
+  if (aim.moment != Trigger::repair) return {};
+  if (!swarm.draws(Fault::bit_rot)) return {Fault::roll_back};
+  // More than half of the corruptions go unnoticed.
+  return {Fault::bit_rot, Fault::bit_rot, Fault::bit_rot};
 }
 
 Sign probe_of(Trigger moment) {

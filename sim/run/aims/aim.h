@@ -47,8 +47,8 @@ Aim draw_follow_up(Rng& rng, const Swarm& swarm, const FirstFault& first);
 PlanStep draw_aimed_step(Rng& rng, const Swarm& swarm, const Aim& aim, std::size_t victim,
                          std::size_t node, std::size_t peer);
 
-// The fault that leads to the aim's moment, if the swarm's own schedule injects it too rarely.
-std::optional<Fault> provoking_fault(const Aim& aim, const Swarm& swarm);
+// The faults that lead to the aim's moment, if the swarm's own schedule injects them too rarely.
+std::vector<Fault> provoking_faults(const Aim& aim, const Swarm& swarm);
 // The coverage probe of a moment that draw_aims() or draw_follow_up() can return.
 Sign probe_of(Trigger moment);
 // Whether the moment comes so often that an aim at it must wait for a random time first.

@@ -86,9 +86,9 @@ void Nemesis::start_aims() {
   aimed_->start(aims, until_);
   const auto first_half = static_cast<std::uint64_t>((until_ - world_.now()).count()) / 2;
   for (const Aim& aim : aims)
-    if (const auto fault = provoking_fault(aim, world_.swarm()))
+    for (const Fault fault : provoking_faults(aim, world_.swarm()))
       world_.queue().after(Duration(rng.below(first_half + 1)), [this, fault] {
-        if (wants(*fault)) strike(*fault);
+        if (wants(fault)) strike(fault);
       });
 }
 

@@ -65,7 +65,8 @@ TEST(Aims, about_half_of_the_seeds_with_faults_have_them_and_use_only_their_own_
     for (const Aim& aim : draw_aims(rng, swarm)) {
       moments.insert(aim.moment);
       EXPECT_TRUE(swarm.draws(aim.fault)) << seed;
-      EXPECT_TRUE(swarm.draws(provoking_fault(aim, swarm).value_or(aim.fault))) << seed;
+      for (const Fault fault : provoking_faults(aim, swarm))
+        EXPECT_TRUE(swarm.draws(fault)) << seed;
       EXPECT_TRUE(swarm.draws(draw_follow_up(rng, swarm, {.aim = aim}).fault)) << seed;
     }
   }
