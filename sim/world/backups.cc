@@ -304,9 +304,11 @@ void SimBackups::finish() {
   if (run_ && !world_.violations().any()) run_->run_side_drills();
   SimStore* const archive = world_.archive().store();
   if (archive == nullptr || world_.violations().any()) return;
-  run_some({world_.queue(), world_.trace(), world_.violations(), *archive, calm_swarm().node},
-           world_.rng().derive("archive drills"),
-           {run_staging_drill, run_backlog_drill, run_damage_drill, run_restore_point_drill});
+  run_some(
+      {world_.queue(), world_.trace(), world_.violations(), *archive, calm_swarm().node},
+      world_.rng().derive("archive drills"),
+      {run_staging_drill, run_backlog_drill, run_gap_drill, run_resumed_base_drill,
+       run_damage_drill, run_retention_drill, run_forked_history_drill, run_restore_point_drill});
 }
 
 }  // namespace lockstep::sim

@@ -74,8 +74,9 @@ TEST(BackupDrills, keys_can_be_rotated_and_lost) {
 }
 
 TEST(BackupDrills, the_archive_survives_a_backlog_damage_and_old_disks) {
-  for (const Drill drill :
-       {run_backlog_drill, run_damage_drill, run_restore_point_drill, run_old_disks_drill})
+  for (const Drill drill : {run_backlog_drill, run_gap_drill, run_resumed_base_drill,
+                            run_damage_drill, run_retention_drill, run_forked_history_drill,
+                            run_restore_point_drill, run_old_disks_drill})
     EXPECT_EQ(first_violation(drill, 2), "");
   expect_found(run_backlog_drill, "archive_follower_forgets", "archive loses part of its window");
   expect_found(run_restore_point_drill, "restore_drops_settings",

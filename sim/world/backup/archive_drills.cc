@@ -3,14 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "node/recovery/archive_restore.h"
 #include "node/recovery/verify.h"
 #include "sim/machine/store/memory_store.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/backup/drill_site.h"
 
 namespace lockstep::sim {
@@ -30,8 +33,11 @@ MemoryStore copy_of_bucket(DrillSite& drill) {
 Result<std::string> restore_marks(DrillSite& drill, const node::ArchiveSelection& selection) {
   MemoryStore store = copy_of_bucket(drill);
   MemoryFile file;
-  TRY(node::restore_from_archive({.store = store, .prefix = SideCluster::kArchive}, selection,
-                                 file));
+  TRY_ASSIGN(const node::ArchiveRestore restored,
+             node::restore_from_archive({.store = store, .prefix = SideCluster::kArchive},
+                                        selection, file));
+  if (restored.database.doubt && excluded("doubtful restore times"))
+    return fail(Errc::refused, "the time is ambiguous");
   return marks_in(file.bytes);
 }
 
@@ -68,6 +74,14 @@ bool add_marks(DrillSite& drill, SideCluster& cluster, std::string_view name, st
     drill.pass(pause);
   }
   return true;
+}
+
+void compact_logs(DrillSite& drill, SideCluster& cluster) {
+  for (std::size_t i = 0; i < cluster.size(); ++i)
+    cluster.send(
+        i, {.method = "POST", .target = "/snapshot?trailing_logs=1", .headers = {}, .body = ""},
+        [](const std::optional<std::string>&) {});
+  drill.pass(milliseconds(300));
 }
 
 void restart_cluster(SideCluster& cluster) {
@@ -107,6 +121,18 @@ bool has_verification_problem(DrillSite& drill) {
   return !verdict || !verdict->problems.empty();
 }
 
+// A name ends with its writer. The checksum covers the name, so this second object is corrupt.
+bool expect_spare_copy_reported(DrillSite& drill, const std::string& key) {
+  SimStore::Objects& objects = drill.store().objects();
+  std::string copy = key;
+  copy.back() = key.back() == '0' ? '1' : '0';
+  objects[copy] = objects.at(key);
+  const bool is_reported = has_verification_problem(drill);
+  objects.erase(copy);
+  return drill.expect("archive is described wrongly", is_reported,
+                      "the verification passes with the corrupt object " + copy);
+}
+
 api::AutoRestoreOptions from_drill_archive(node::RestorePoint point = {}) {
   return {.key = SideCluster::kArchive, .is_archive = true, .point = point};
 }
@@ -137,11 +163,7 @@ void run_backlog_drill(const BackupSite& site, Rng rng) {
   const std::size_t successor = (leader + 1) % cluster.size();
   // The other nodes are asked to compact too, and must keep the backlog.
   cluster.drop_backlog(successor);
-  for (std::size_t i = 0; i < cluster.size(); ++i)
-    cluster.send(
-        i, {.method = "POST", .target = "/snapshot?trailing_logs=1", .headers = {}, .body = ""},
-        [](const std::optional<std::string>&) {});
-  drill.pass(milliseconds(300));
+  compact_logs(drill, cluster);
   cluster.step_down(leader, successor);
   drill.wait([&] { return cluster.leader() == successor; }, seconds(1));
   // A deposed leader uploads its own entries at once, unless it has restarted.
@@ -152,6 +174,72 @@ void run_backlog_drill(const BackupSite& site, Rng rng) {
   const std::span<const DrillMark> marks = drill.written(cluster);
   for (std::size_t count = 2; count <= marks.size(); ++count)
     if (!expect_restorable(drill, marks.first(count), "after a leader lacked the backlog")) return;
+}
+
+void run_gap_drill(const BackupSite& site, Rng rng) {
+  DrillSite drill(site, rng.derive("drill"));
+  SideCluster& cluster =
+      drill.add({.archive = node::ArchivePolicy{.interval = kDrillArchiveInterval}});
+  if (!drill.add_mark(cluster, "first") || !drill.wait_for_archive(cluster)) return;
+  drill.set_outage(true);
+  // The leader keeps the first objects in memory when it compacts its log.
+  if (!add_marks(drill, cluster, "backlog", 4, 2 * kDrillClockSkew)) return;
+  for (std::size_t i = 0; i < cluster.size(); ++i) cluster.drop_backlog(i);
+  compact_logs(drill, cluster);
+  drill.set_outage(false);
+  if (!drill.add_mark(cluster, "last") || !wait_until_restorable(drill, cluster, "after a gap"))
+    return;
+  const std::span<const DrillMark> marks = drill.written(cluster);
+  bool has_gap = false;
+  for (std::size_t count = 2; count < marks.size() - 1; ++count) {
+    const DrillMark& mark = marks[count - 1];
+    const WallTime time{mark.acknowledged.unix_ms + (kDrillClockSkew / milliseconds(1))};
+    for (const node::RestorePoint& point :
+         {node::RestorePoint{.index = mark.index}, node::RestorePoint{.time = time}}) {
+      const auto restored = restore_marks(drill, {.point = point});
+      has_gap = has_gap || (point.index && !restored);
+      drill.expect(kWrongState, !restored || restored == mark_names(marks.first(count)),
+                   fmt::format("after a gap, a restore to the {} of {} gave {}",
+                               point.time ? "time" : "index", mark.table, restored_text(restored)));
+    }
+  }
+  drill.expect(
+      "archive is described wrongly", !has_gap || has_verification_problem(drill),
+      "the verification passes although a commit between two histories cannot be restored");
+}
+
+void run_resumed_base_drill(const BackupSite& site, Rng rng) {
+  DrillSite drill(site, rng.derive("drill"));
+  drill.store().options().latency_max = milliseconds(30);
+  SideCluster& cluster = drill.add(
+      {.archive = node::ArchivePolicy{
+           .interval = kDrillArchiveInterval, .base_interval = seconds(1), .part_pages = 2}});
+  if (!drill.add_mark(cluster, "first") || !drill.wait_for_archive(cluster)) return;
+  // The writes go on until the second base has some parts, or all.
+  const bool has_all_parts = rng.chance(1, 2);
+  std::uint64_t objects_left = has_all_parts ? 1 : rng.between(1, 4);
+  std::string last_key;
+  drill.observe([&](std::size_t, const std::string& key, const SimStore::Object*) {
+    if (objects_left == 0 || !key.contains(has_all_parts ? "/base-" : "/part-")) return;
+    --objects_left;
+    last_key = key;
+  });
+  for (int number = 0; number < 40 && objects_left > 0; ++number) {
+    if (!drill.add_mark(cluster, std::to_string(number))) break;
+    drill.wait([&objects_left] { return objects_left == 0; }, milliseconds(80));
+  }
+  drill.observe(nullptr);
+  cluster.crash(cluster.leader().value_or(0), {}, milliseconds(50));
+  // This stands for a crash just before the last request.
+  if (has_all_parts) drill.store().objects().erase(last_key);
+  if (!drill.add_mark(cluster, "last") || !drill.wait_for_archive(cluster)) return;
+  drill.pass(seconds(2));
+  const std::span<const DrillMark> marks = drill.written(cluster);
+  for (std::size_t count = std::max<std::size_t>(marks.size(), 7) - 5; count <= marks.size();
+       ++count)
+    if (!expect_restorable(drill, marks.first(count), "after a base was resumed")) return;
+  drill.expect("archive is described wrongly", !has_verification_problem(drill),
+               "the verification fails after a base was resumed");
 }
 
 void run_damage_drill(const BackupSite& site, Rng rng) {
@@ -171,6 +259,7 @@ void run_damage_drill(const BackupSite& site, Rng rng) {
   const std::vector<std::string> keys = keys_to_damage(drill, kind, marks[1].index);
   const std::string key =
       rng.chance(1, 2) ? keys.at(keys.size() - 1) : keys[rng.below(keys.size())];
+  if (kind == log && !expect_spare_copy_reported(drill, key)) return;
   const bool deletes = rng.chance(1, 3);
   const std::string situation =
       fmt::format("after {} was {}", key, deletes ? "deleted" : "corrupted");
@@ -188,6 +277,35 @@ void run_damage_drill(const BackupSite& site, Rng rng) {
     if (from && marks[count - 1].acknowledged > *from &&
         !expect_restorable(drill, marks.first(count), "within restorable_from, " + situation))
       return;
+}
+
+void run_retention_drill(const BackupSite& site, Rng rng) {
+  constexpr Duration kRetention = seconds(2);
+  constexpr Duration kPause = milliseconds(300);
+  DrillSite drill(site, rng.derive("drill"));
+  SideCluster& cluster =
+      drill.add({.archive = node::ArchivePolicy{.interval = kDrillArchiveInterval,
+                                                .base_interval = seconds(1),
+                                                .retention = kRetention}});
+  if (!drill.add_mark(cluster, "first") || !drill.wait_for_archive(cluster)) return;
+  bool will_damage = rng.chance(2, 3);
+  drill.observe([&](std::size_t, const std::string& key, const SimStore::Object*) {
+    if (!key.contains("/base-") || !std::exchange(will_damage, false)) return;
+    const std::string part = keys_to_damage(drill, node::ObjectKind::part, {}).back();
+    drill.store().objects().at(part).bytes.back() ^= 1;
+  });
+  for (int number = 0; number < 16; ++number) {
+    if (!drill.add_mark(cluster, std::to_string(number))) break;
+    drill.pass(kPause);
+    const std::span<const DrillMark> marks = drill.written(cluster);
+    const WallTime start{drill.wall().unix_ms - ((kRetention - kDrillClockSkew) / milliseconds(1))};
+    const auto oldest =
+        std::ranges::upper_bound(marks.subspan(1), start, {}, &DrillMark::acknowledged);
+    if (oldest + 1 < marks.end() &&
+        !expect_restorable(drill, {marks.begin(), oldest + 1}, "within the retention period"))
+      break;
+  }
+  drill.observe(nullptr);
 }
 
 void run_restore_point_drill(const BackupSite& site, Rng rng) {
@@ -267,9 +385,11 @@ void run_old_disks_drill(const BackupSite& site, Rng rng) {
   drill.written(cluster).resize(1);
   drill.set_outage(true);
   cluster.start();
-  if (rng.chance(1, 3) && drill.marks(cluster)) restart_cluster(cluster);
+  if (rng.chance(1, 2) && drill.marks(cluster)) restart_cluster(cluster);
   // With as many writes, the log can end with the same index and term as the archive.
-  if (!add_marks(drill, cluster, "new", rng.chance(1, 2) ? lost_count : rng.below(5))) return;
+  if (!add_marks(drill, cluster, "new",
+                 std::array{lost_count, std::uint64_t{0}, lost_count + 2}[rng.below(3)]))
+    return;
   drill.set_outage(false);
   const std::string situation = "after a start from old disks";
   if (!wait_until_restorable(drill, cluster, situation) || !drill.add_mark(cluster, "last") ||
@@ -287,6 +407,36 @@ void run_old_disks_drill(const BackupSite& site, Rng rng) {
   });
   drill.expect("good backup lost", is_kept,
                "a cluster on old disks replaced its newer backup without a copy");
+}
+
+void run_forked_history_drill(const BackupSite& site, Rng rng) {
+  DrillSite drill(site, rng.derive("drill"));
+  SideCluster& cluster =
+      drill.add({.archive = node::ArchivePolicy{.interval = kDrillArchiveInterval}});
+  if (!drill.add_mark(cluster, "common") || !drill.marks(cluster) ||
+      !drill.wait_for_archive(cluster))
+    return;
+  cluster.stop();
+  cluster.save_disks();
+  // The copies run one after the other, and neither sees the objects of the other.
+  const SimStore::Objects common = drill.store().objects();
+  SimStore::Objects merged;
+  LogIndex both_written;
+  for (const char* const copy : {"left", "right"}) {
+    drill.store().objects() = common;
+    cluster.restore_disks();
+    cluster.start();
+    if (!drill.add_mark(cluster, copy) || !drill.wait_for_archive(cluster)) return;
+    cluster.stop();
+    both_written = std::max(both_written, drill.written(cluster).back().index);
+    merged.merge(drill.store().objects());
+  }
+  drill.store().objects() = merged;
+  const auto restored = restore_marks(drill, {.point = {.index = both_written}});
+  drill.expect(
+      kWrongState, !restored,
+      "two copies of a cluster wrote different entries to one archive, and a restore gave " +
+          restored_text(restored));
 }
 
 }  // namespace lockstep::sim

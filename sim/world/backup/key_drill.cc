@@ -217,10 +217,12 @@ class KeyDrill {
                       fmt::format("after a lost key, the recovery of {} gave {}", *expected,
                                   recovered.value_or("a refusal"))))
       return;
+    // A wrong key is a mistake in the configuration, which "continue_on_failure" does not cover.
+    const api::AutoRestoreOptions restore{.key = kKeyedBackup,
+                                          .continue_on_failure = rng_.chance(1, 2),
+                                          .timestamp = has_timestamps_};
     const auto without_key = site_.try_recovery(
-        {.flags = {.restore =
-                       api::AutoRestoreOptions{.key = kKeyedBackup, .timestamp = has_timestamps_}},
-         .key_file = rng_.chance(1, 2) ? old_.line : ""});
+        {.flags = {.restore = restore}, .key_file = rng_.chance(1, 2) ? old_.line : ""});
     site_.expect("backup readable without its key", !without_key,
                  "a cluster without the backup's key started with " + without_key.value_or(""));
     check_tampering(keys);

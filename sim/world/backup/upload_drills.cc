@@ -27,17 +27,20 @@ class ScheduleDrill {
                  .key = kScheduledKey, .interval = kScheduleInterval, .no_compress = true}})) {
     site_.observe([this](std::size_t, const std::string& key, const SimStore::Object* next) {
       if (key != kScheduledKey || next == nullptr) return;
+      check_delay(milliseconds(next->bytes.size() * 1000 / kScheduleBytesPerSecond));
       stored_ = marks_in(next->bytes);
-      upload_time_ = milliseconds(next->bytes.size() * 1000 / kScheduleBytesPerSecond);
     });
   }
 
   void run() {
     site_.store().options().bytes_per_second = kScheduleBytesPerSecond;
     if (!add_mark() || !site_.wait_for_backup(cluster_, kScheduledKey)) return;
+    is_bucket_healthy_ = true;
     for (int round = 0; round < 5; ++round)
-      if (!add_mark() || !watch(milliseconds(rng_.below(2'000)), true)) return;
-    if (!watch(2 * kScheduleInterval, true) || !check_outage()) return;
+      if (!add_mark() || !watch(milliseconds(rng_.below(2'000)))) return;
+    if (!site_.wait_for_backup(cluster_, kScheduledKey)) return;
+    is_bucket_healthy_ = false;
+    if (!check_outage()) return;
     if (rng_.chance(1, 4) && !check_hung_upload()) return;
     check_settings();
   }
@@ -52,50 +55,52 @@ class ScheduleDrill {
     return leader ? cluster_.process(*leader).backup()->health() : api::BackupHealth{};
   }
 
-  // Lets time pass, and checks the oldest mark that the backup lacks.
-  bool watch(Duration span, bool is_bucket_healthy) {
+  // The oldest mark that the backup lacks, or null.
+  const DrillMark* missing_mark() {
+    for (const DrillMark& mark : site_.written(cluster_))
+      if (!stored_.contains(mark.table)) return &mark;
+    return nullptr;
+  }
+
+  // Lets time pass, and checks what the leader claims.
+  bool watch(Duration span) {
     for (Duration passed{}; passed < span; passed += kScheduleStep) {
       site_.pass(kScheduleStep);
-      for (const DrillMark& mark : site_.written(cluster_)) {
-        if (stored_.contains(mark.table)) continue;
-        if (!check_claim(mark) || (is_bucket_healthy && !check_delay(mark))) return false;
-        break;
-      }
+      const DrillMark* const missing = missing_mark();
+      if (missing == nullptr) continue;
+      const Duration beyond = milliseconds(health().up_to_date_at.value_or(WallTime{}).unix_ms -
+                                           missing->acknowledged.unix_ms);
+      if (!site_.expect(
+              "backup status is wrong", beyond <= kDrillClockSkew + milliseconds(1),
+              fmt::format("up_to_date_at is {} after the commit of {}, which is in no backup",
+                          to_string(beyond), missing->table)))
+        return false;
     }
     return true;
   }
 
-  bool check_claim(const DrillMark& missing) {
-    const std::int64_t beyond_ms =
-        health().up_to_date_at.value_or(WallTime{}).unix_ms - missing.acknowledged.unix_ms;
-    return site_.expect("backup status is wrong",
-                        beyond_ms <= kDrillClockSkew / milliseconds(1) + 1,
-                        fmt::format("up_to_date_at is {} ms after the commit of {}, which is in no "
-                                    "backup",
-                                    beyond_ms, missing.table));
-  }
-
-  // The slack covers the copy, and the growth of the backup since the last upload.
-  bool check_delay(const DrillMark& missing) {
-    constexpr Duration kSlack = milliseconds(400);
-    const Duration age = milliseconds(site_.wall().unix_ms - missing.acknowledged.unix_ms);
-    return site_.expect(
-        "commit not backed up in time", age <= kScheduleInterval + upload_time_ + kSlack,
-        fmt::format("{} is in no backup after {}; the interval is 2 s, and an upload "
-                    "takes {}",
-                    missing.table, to_string(age), to_string(upload_time_)));
+  // An upload is about to be stored. The slack covers the copy, and the latency of the requests.
+  void check_delay(Duration upload_time) {
+    constexpr Duration kSlack = milliseconds(100);
+    const DrillMark* const missing = missing_mark();
+    if (!is_bucket_healthy_ || missing == nullptr) return;
+    const Duration age = milliseconds(site_.wall().unix_ms - missing->acknowledged.unix_ms);
+    site_.expect(
+        "commit not backed up in time", age <= kScheduleInterval + upload_time + kSlack,
+        fmt::format("{} is in no backup after {}; the interval is 2 s, and the upload takes {}",
+                    missing->table, to_string(age), to_string(upload_time)));
   }
 
   // A new leader learns the age of the backup from its label, once the bucket is back.
   bool check_outage() {
     site_.set_outage(true);
-    if (!add_mark() || !watch(kScheduleInterval + seconds(2), false)) return false;
+    if (!add_mark() || !watch(kScheduleInterval + seconds(2))) return false;
     if (!site_.expect("backup status is wrong", health().is_overdue,
                       "the leader is not overdue after 4 s without the bucket"))
       return false;
     if (rng_.chance(1, 2)) cluster_.crash(cluster_.leader().value_or(0), {}, milliseconds(50));
     site_.set_outage(false);
-    return watch(2 * kScheduleInterval, false) && site_.wait_for_backup(cluster_, kScheduledKey);
+    return watch(2 * kScheduleInterval) && site_.wait_for_backup(cluster_, kScheduledKey);
   }
 
   bool check_hung_upload() {
@@ -128,7 +133,7 @@ class ScheduleDrill {
   DrillSite site_;
   SideCluster& cluster_;
   std::string stored_;  // The marks in the backup.
-  Duration upload_time_{};
+  bool is_bucket_healthy_ = false;
 };
 
 }  // namespace
