@@ -20,7 +20,7 @@ namespace lockstep::api {
 namespace {
 
 constexpr Tunable<Duration> kHeartbeatInterval{"feed_heartbeat_interval", seconds(10)};
-constexpr Tunable<Duration> kSlowClientPause{"feed_slow_client_pause", milliseconds(20)};
+constexpr Duration kSlowClientPause = milliseconds(20);
 // A node with -cdc-config waits this long for a new leader to start the change log.
 constexpr Tunable<Duration> kStartPatience{"feed_start_timeout", seconds(3)};
 // A node that does not know a position tries this long to catch up with the leader.
@@ -135,7 +135,7 @@ class Feed : public std::enable_shared_from_this<Feed> {
       return fail_with(503, "this node is shutting down; resume the feed on another node");
     if (!has_begun_ && position_error()) return catch_up();
     if (has_begun_ && !exchange_->responder.outlet()->has_room()) {
-      context_.options.turns->at(context_.clock.now() + kSlowClientPause(),
+      context_.options.turns->at(context_.clock.now() + kSlowClientPause,
                                  context_.life.guard(reading_again()));
       return;
     }
