@@ -138,6 +138,33 @@ TEST_F(QueuedWrites, go_to_the_leader_as_one_command) {
   EXPECT_EQ(queue_->status().retries, 2u);
 }
 
+TEST_F(QueuedWrites, a_follower_learns_from_the_fence_that_its_stopped_batch_was_applied) {
+  begin(Standing::follower);
+  const auto reply_with = [this](std::uint64_t index, const sql::CommandResult& result) {
+    Encoder body;
+    body.u64(index);
+    body.string(sql::encode_errors(result));
+    wire::ForwardReply reply;
+    reply.status = 200;
+    reply.body = body.take();
+    reply_once(reply);
+  };
+  wire::ForwardReply stopped;
+  stopped.status = 409;
+  stopped.body = "the write was cancelled";
+  reply_once(stopped);
+  sql::CommandResult taken;
+  // This is the text that release 0.3.0 sends.
+  taken.error = "the Idempotency-Key was already used for a different request";
+  reply_with(40, taken);
+  sql::CommandResult stored;
+  stored.statements.resize(1);
+  reply_with(31, stored);
+  EXPECT_NE(queued("&wait&raft_index").find(R"("raft_index":31})"), std::string::npos);
+  EXPECT_EQ(script_.calls, Strings(3, "forward POST /db/queue"));
+  EXPECT_EQ(queue_->status().failed, 0U);
+}
+
 TEST_F(QueuedWrites, of_others_are_carried_out_by_the_leader) {
   begin(Standing::leader);
   const wire::ForwardReply reply = forwarded("POST", "/db/queue", batch());

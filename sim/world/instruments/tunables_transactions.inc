@@ -44,7 +44,7 @@
 
 // The leader's side of streams.
 {"step_offload_bytes", 1, 1'000},
-{"step_timeout", milliseconds(100), seconds(3)},
+{"step_timeout", milliseconds(30), seconds(1)},
 {"refused_commit_wait", milliseconds(1), milliseconds(500)},
 {"concurrent_cost_max", 20, 1'000},
 {"stream_owner_silence_max", milliseconds(10), milliseconds(400)},
@@ -61,7 +61,7 @@
 {"hot_row_time", milliseconds(20), seconds(2)},
 
 // Forwarding, batches and applying.
-{"forward_report_interval", milliseconds(50), milliseconds(500)},
+{"forward_report_interval", milliseconds(20), milliseconds(200)},
 {"forward_sender_timeout", milliseconds(200), seconds(2)},
 {"forwarded_requests_max", 2, 16},
 {"attempt_settle_delay", milliseconds(1), milliseconds(200)},
@@ -100,9 +100,8 @@
 {"queue_retry_pause", milliseconds(2), milliseconds(200)},
 {"queue_retry_pause_max", milliseconds(50), milliseconds(500)},
 {"queue_searched_bytes_max", 50, 200},
-{"queue_error_bytes_max", 8, 40},
+{"queue_error_bytes_max", 32, 60},
 {"queue_execution_failures_max", 1, 3},
-{"queue_leader_timeout", milliseconds(50), seconds(2)},
 {"queue_full_pause", milliseconds(5), milliseconds(100)},
 {"queue_reply_offload_bytes", 1, 100},
 

@@ -19,8 +19,10 @@
 #include "base/codec.h"
 #include "base/duration.h"
 #include "base/instruments.h"
+#include "node/write/forward_reports.h"
 #include "node/write/write.h"
 #include "sql/answer_codec.h"
+#include "sql/idempotency/key_errors.h"
 #include "sql/long_result.h"
 #include "wire/command_header.h"
 #include "wire/joined_command.h"
@@ -32,8 +34,8 @@ namespace {
 // A client whose write does not fit waits, as it does for rqlite, and looks this often.
 constexpr Tunable<Duration> kFullPause{"queue_full_pause", milliseconds(10)};
 // A batch is sent again if the leader neither answers nor reports that it is still running it for
-// this long, plus the time that the batch takes to get there.
-constexpr Tunable<Duration> kLeaderWait{"queue_leader_timeout", seconds(5)};
+// this many report intervals, plus the time that the batch takes to get there.
+constexpr int kReportsAwaited = 5;
 constexpr std::size_t kSlowestBytesPerMs = 1'000;
 // On a batch, which is of many clients: its sender has users, and has judged each.
 constexpr char kJudgedHeader[] = "lockstep-judged";
@@ -122,6 +124,7 @@ Result<node::Answer> decode_reply(std::string_view body) {
   const std::string_view answer = in.string();
   if (!in.complete()) return fail(Errc::corrupt, "malformed response from the leader");
   TRY_ASSIGN(auto result, sql::decode_answer(answer));
+  result.key_taken = result.error == sql::kKeyTakenError;
   return node::Answer{std::move(result), index};
 }
 
@@ -292,7 +295,8 @@ void carry_out(Context& context, std::string command, node::AnswerFn done,
                std::shared_ptr<sql::Demand> client) {
   if (context.leads())
     return context.node.write(std::move(command), std::move(done), std::move(client));
-  const Duration wait = kLeaderWait() + milliseconds(command.size() / kSlowestBytesPerMs);
+  const Duration wait =
+      kReportsAwaited * node::kReportInterval() + milliseconds(command.size() / kSlowestBytesPerMs);
   wire::Forward request;
   request.method = "POST";
   request.target = "/db/queue";

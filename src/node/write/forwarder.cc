@@ -6,13 +6,13 @@
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "node/common/fail_all.h"
+#include "node/write/forward_reports.h"
 
 namespace lockstep::node {
 namespace {
 
 // So much later than here the leader hears that a client has gone.
 constexpr Duration kForwardSweepInterval = milliseconds(25);
-constexpr Tunable<Duration> kReportInterval{"forward_report_interval", seconds(1)};
 // A request is cancelled if the node that forwarded it has not answered the leader for this long.
 constexpr Tunable<Duration> kSenderGoneAfter{"forward_sender_timeout", seconds(5)};
 constexpr Tunable<std::size_t> kPendingMax{"forwarded_requests_max", 65'536};

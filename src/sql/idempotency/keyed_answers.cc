@@ -12,6 +12,7 @@
 #include "base/instruments.h"
 #include "sql/answer_codec.h"
 #include "sql/exec/own_tables.h"
+#include "sql/idempotency/key_errors.h"
 #include "sql/util/row_values.h"
 #include "wire/joined_command.h"
 
@@ -36,8 +37,6 @@ constexpr Tunable<std::size_t> kStoredResponseMax{"stored_response_bytes_max",
 constexpr std::uint64_t kSplitPages = 16;
 // More than one, so that they become fewer after many came at once.
 constexpr Tunable<int> kForgottenAtOnce{"keys_expired_at_once", 3};
-
-constexpr char kKeyTaken[] = "the Idempotency-Key was already used for a different request";
 
 std::string stored_limit_text() {
   const std::size_t bytes = kStoredResponseMax();
@@ -143,7 +142,7 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
             "this batch of queued writes is outdated: a later batch from the same node has been "
             "applied");
       } else if (sqlite3_column_int64(row, 0) != as_integer(digest)) {
-        found = whole_error(kKeyTaken);
+        found = whole_error(std::string(kKeyTakenError));
         found->key_taken = true;
       } else if (sqlite3_column_type(row, 2) == SQLITE_NULL) {
         found =
