@@ -36,7 +36,8 @@ void on_owner_reply(ExchangePtr exchange, const NodeId& owner, Result<wire::Forw
     const bool is_silent = reply.error().code == Errc::timeout;
     return on_lost(std::move(exchange),
                    {.cause = fmt::format("node {} {}", owner.value,
-                                         is_silent ? "does not respond" : "no longer serves it")});
+                                         is_silent ? "does not respond" : "no longer serves it"),
+                    .may_run = is_silent});
   }
   if (reply->status == kStreamMissing)
     return on_lost(std::move(exchange),

@@ -1,5 +1,6 @@
 #include "api/hrana/endpoints.h"
 
+#include <memory>
 #include <utility>
 
 #include "api/hrana/baton.h"
@@ -98,11 +99,28 @@ void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipel
   streams.find_key(std::move(request), stream, context.life.guard(std::move(done)));
 }
 
+// The lookup may be refused, passed on or retried, and each of those has errors that would claim
+// that the request had no effect.
+void doubt_errors(Exchange& exchange, std::string cause) {
+  std::shared_ptr<Outlet> outlet = exchange.responder.outlet();
+  Responder doubting(
+      [inner = std::move(exchange.responder),
+       cause = std::move(cause)](Response&& response) mutable {
+        inner.answer(unknown_unless_settled(std::move(response), cause));
+      },
+      std::move(outlet));
+  // A Responder has no assignment.
+  std::destroy_at(&exchange.responder);
+  std::construct_at(&exchange.responder, std::move(doubting));
+}
+
 void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipeline, Baton baton,
                         LostStream lost) {
   if (is_for_owner(*exchange)) return exchange->responder.answer(stream_missing(lost));
-  if (has_key(*exchange))
+  if (has_key(*exchange)) {
+    if (lost.may_run) doubt_errors(*exchange, lost.cause);
     return answer_by_key(context, std::move(exchange), pipeline, baton.owner->stream);
+  }
   const bool is_long = exchange->request.body.size() >= kOffloadBytes();
   auto render = [pipeline = std::move(pipeline), baton = std::move(baton), lost = std::move(lost),
                  nonce = sessions_of(context).draw_nonce(), user = exchange->user] {

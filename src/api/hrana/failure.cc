@@ -132,4 +132,19 @@ Response in_protocol_form(Response response) {
   return converted;
 }
 
+Response unknown_unless_settled(Response response, const std::string& cause) {
+  const auto has_code = [&response](Code code) {
+    return response.status == code.status &&
+           response.body.contains(R"("code":")" + std::string(code.name) + '"');
+  };
+  if (response.status == 200 ||
+      std::ranges::any_of(
+          std::array{kStreamExpired, kAlreadyCommitted, kKeyReused, kOutcomeUnknown}, has_code))
+    return response;
+  return error_response(
+      failure(kOutcomeUnknown, cause + ", and the Idempotency-Key could not be looked up (status " +
+                                   std::to_string(response.status) +
+                                   "); the request may or may not take effect, so send it again"));
+}
+
 }  // namespace lockstep::api::hrana

@@ -53,5 +53,8 @@ Response error_response(const Failure& failure);
 // Turns an error response of the layers that all routes share (authentication, admission,
 // forwarding) into the protocol's. Any other response is returned unchanged.
 Response in_protocol_form(Response response);
+// For a request with a key that may still take effect elsewhere. Only a result or the verdict of
+// the key's lookup settles it, so any other error becomes OUTCOME_UNKNOWN.
+Response unknown_unless_settled(Response response, const std::string& cause);
 
 }  // namespace lockstep::api::hrana

@@ -56,6 +56,19 @@ TEST_F(HranaLostStream, a_commit_is_unknown_unless_the_owner_vouches_for_it) {
   EXPECT_EQ(next_.value().loss, Loss::unknown);
 }
 
+TEST_F(HranaLostStream, only_a_lookup_settles_a_keyed_request_whose_owner_is_silent) {
+  const auto told = [](Response response) {
+    return unknown_unless_settled(std::move(response), "node n2 does not respond");
+  };
+  for (const Code code : {kBusy, kUnavailable, kTransactionAborted, Code{"SQLITE_FULL", 400}})
+    EXPECT_TRUE(told(error_response(failure(code, ""))).body.contains("OUTCOME_UNKNOWN"))
+        << code.name;
+  EXPECT_EQ(told({.status = 503, .headers = {}, .body = "leader not found"}).status, 500U);
+  for (const Code code : {kStreamExpired, kAlreadyCommitted, kKeyReused})
+    EXPECT_EQ(told(error_response(failure(code, ""))).status, code.status);
+  EXPECT_EQ(told(json_response(200, "{}")).body, "{}");
+}
+
 TEST_F(HranaLostStream, nothing_runs_after_the_end_of_the_transaction) {
   EXPECT_EQ(errors_of({execute("ROLLBACK"), execute("DELETE FROM t"), of_type("close")}), "O");
   EXPECT_FALSE(next_);
