@@ -115,7 +115,8 @@ Application::Application(Shared& shared, Rng rng)
       route_(static_cast<Route>(rng_.below(3))),
       node_(rng_.below(shared.world.size())) {}
 
-void Application::start_job() {
+void Application::start_job(std::optional<std::size_t> target) {
+  target_ = target;
   is_idle_ = false;
   roams_ = often(25);
   const std::size_t any = rng_.below(shared_.world.size());
@@ -130,7 +131,11 @@ void Application::start_job() {
     job_ = driver_.draw_job(stream_ == nullptr, has_session_objects_);
   }
   // A slow reader sees whether the commits of others reach its snapshot.
-  think_max_ = milliseconds(often(job_.only_reads ? 80 : 25) ? 40 : 2);
+  think_max_ = milliseconds(often(job_.only_reads               ? 80
+                                  : shared_.generator.is_race() ? 45
+                                                                : 25)
+                                ? 40
+                                : 2);
   advance();
 }
 
@@ -354,6 +359,7 @@ void Application::repeat_after(Duration pause, const api::Request& request, unsi
 }
 
 std::size_t Application::next_node(unsigned attempt) {
+  if (target_ && attempt == 1) return *target_;
   const std::size_t nodes = shared_.world.size();
   if (route_ == Route::round_robin) return shared_.balanced_requests++ % nodes;
   return route_ == Route::changing && (roams_ || attempt > 1) ? rng_.below(nodes) : node_;

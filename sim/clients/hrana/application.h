@@ -48,8 +48,9 @@ class Application {
   Application(Shared& shared, Rng rng);
 
   [[nodiscard]] bool is_idle() const { return is_idle_; }
-  // Runs one job, or creates the tables if they may not exist yet. Precondition: is_idle().
-  void start_job();
+  // Runs one job, or creates the tables if they may not exist yet. With `target`, the first attempt
+  // of each request goes to that node. Precondition: is_idle().
+  void start_job(std::optional<std::size_t> target);
 
  private:
   using Then = std::function<void(const std::optional<Reply>& reply)>;
@@ -89,6 +90,7 @@ class Application {
 
   Job job_;
   bool roams_ = false;  // A load balancer sends each request to another node.
+  std::optional<std::size_t> target_;
   Duration think_max_{};
   bool creates_schema_ = false;
   std::optional<Call> rerun_;  // The COMMIT of an earlier run of this transaction.

@@ -59,12 +59,29 @@ class HranaClients::Run {
       if (!has_settings_) return schedule_burst();
       if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4)) switch_mode_soon();
       shared_.generator.change_focus();
+      if (world_.swarm().concurrent_transactions && rng_.chance(1, 6))
+        shared_.generator.focus_on_rowid();
+      // Such a leader has constraint errors from rows that never commit.
+      const std::optional<std::size_t> doomed = rng_.chance(2, 3) ? doomed_leader() : std::nullopt;
+      if (doomed) shared_.generator.focus_on_name();
       for (hrana::Application& each : applications_) {
-        if (each.is_idle() && rng_.chance(3, 4)) each.start_job();
+        if (each.is_idle() && rng_.chance(3, 4)) each.start_job(doomed);
         if (!shared_.has_schema) break;
       }
       schedule_burst();
     });
+  }
+
+  // A node that leads although it is deposed, or cannot exchange messages with most others.
+  [[nodiscard]] std::optional<std::size_t> doomed_leader() const {
+    const std::optional<std::size_t> leader = world_.leader();
+    if (!leader || world_.deposed_leader()) return world_.deposed_leader();
+    std::size_t unreachable = 0;
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (!world_.machine(i).running() || world_.network().is_cut(*leader, i) ||
+          world_.network().is_cut(i, *leader))
+        ++unreachable;
+    return 2 * unreachable > world_.size() ? leader : std::nullopt;
   }
 
   // The switch meets the open transactions of this burst.

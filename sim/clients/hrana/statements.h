@@ -47,7 +47,11 @@ class SqlGenerator {
 
   // Chooses the rows that half of the next actions compete for.
   void change_focus();
-  // Whether all actions compete for them, until the next change of focus.
+  // Until the next change of focus, all actions insert, and compete for one unique name or for the
+  // next rowid of a table.
+  void focus_on_name() { focus_on_inserts(2); }
+  void focus_on_rowid() { focus_on_inserts(1); }
+  // Whether all actions compete for the same rows, until the next change of focus.
   [[nodiscard]] bool is_race() const { return is_race_; }
   // What an application does in one place of its code.
   Drafts action(bool only_reads);
@@ -66,6 +70,10 @@ class SqlGenerator {
   Draft conflicting_write();
 
  private:
+  void focus_on_inserts(std::uint64_t kind) {
+    focus_kind_ = kind;
+    is_race_ = is_insert_focus_ = true;
+  }
   Draft read();
   Draft failing_statement();
   // A read, and a write that depends on its result.

@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "sim/clients/hrana/slow_forwards.h"
 #include "sim/clients/queued.h"
 
 namespace lockstep::sim {
@@ -18,9 +19,11 @@ constexpr std::string_view kPrograms = "programs";
 constexpr std::string_view kChangeFeed = "change_feed";
 constexpr std::string_view kAvailabilityProbe = "availability_probe";
 constexpr std::string_view kQueueCancellations = "queue_cancellations";
-constexpr std::array kWorkloadNames = {
-    kInvalidRestores, kAdminRequests, kLeaderTransfers,   kSqlDumps, kExpiringKeys,
-    kHranaClients,    kChangeFeed,    kAvailabilityProbe, kPrograms, kQueueCancellations};
+constexpr std::string_view kSlowForwards = "slow_forwards";
+constexpr std::array kWorkloadNames = {kInvalidRestores,    kAdminRequests,     kLeaderTransfers,
+                                       kSqlDumps,           kExpiringKeys,      kHranaClients,
+                                       kChangeFeed,         kAvailabilityProbe, kPrograms,
+                                       kQueueCancellations, kSlowForwards};
 
 }  // namespace
 
@@ -43,6 +46,11 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
   if (swarm.draws(Act::queue) && swarm.disturbed == Disturbed::anything && !swarm.stop_drill &&
       Rng(seed).derive("queue cancellations").chance(1, 4))
     wanted.push_back(kQueueCancellations);
+  const bool forwards =
+      swarm.hrana_clients || swarm.draws(Act::interactive_lists) || swarm.draws(Act::queue);
+  if (forwards && swarm.any_fault() && swarm.disturbed == Disturbed::anything &&
+      Rng(seed).derive("slow forwards").chance(1, 2))
+    wanted.push_back(kSlowForwards);
   return wanted;
 }
 
@@ -56,6 +64,7 @@ void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kPrograms) return programs_.start(until);
   if (name == kChangeFeed) return change_client_.start(until);
   if (name == kQueueCancellations) return start_queue_cancellations(world_, until);
+  if (name == kSlowForwards) return start_slow_forwards(world_, until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);
 }
