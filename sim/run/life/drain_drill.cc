@@ -28,8 +28,9 @@ constexpr Duration kDrainIdleLimit = seconds(2);
 constexpr Duration kDrainOtherSteps = milliseconds(2'500);
 constexpr Duration kDrainThinkTime = milliseconds(600);
 constexpr Duration kDrainResponseBound = seconds(30);
-constexpr Duration kDrainQueueInterval = milliseconds(20);
-constexpr int kDrainQueuedWrites = 10;
+constexpr Duration kDrainSignalSkew = milliseconds(40);
+constexpr std::uint64_t kDrainQueuedWrites = 5;
+constexpr std::uint64_t kDrainQueuedBytesMax = 1'000;  // What one of them takes in the queue.
 
 class DrainDrill : public Drill {
  public:
@@ -40,9 +41,11 @@ class DrainDrill : public Drill {
     if (reaps() || !settle() || !execute("CREATE TABLE IF NOT EXISTS drain_drill(v)")) return;
     const node::StreamOptions& streams = swarm_.node.streams;
     const bool allows_pauses = streams.idle_timeout == node::StreamOptions().idle_timeout;
-    if (allows_pauses && !(converge() && stop_in_transaction())) return;
-    if (!converge() || !stop_in_slow_read() || !stop_in_slow_write()) return;
-    if (swarm_.nodes >= 3) stop_in_snapshot_install();
+    if (allows_pauses && !(converge() && stop_in_transaction() && settle() &&
+                           begin_transaction_in_stop() && settle()))
+      return;
+    if (!converge() || !stop_in_slow_read() || !stop_in_slow_write() || swarm_.nodes < 3) return;
+    if (stop_in_snapshot_install()) stop_all_but_one_first();
   }
 
   void clean_up() {
@@ -51,7 +54,13 @@ class DrainDrill : public Drill {
   }
 
  private:
-  enum class Client : std::uint8_t { commits, falls_silent, never_ends };
+  // A Hrana stream. It sends nothing after its first error.
+  struct Stream {
+    std::size_t entry = 0;       // The node through which it began.
+    std::string baton = "null";  // As JSON.
+    std::string error = {};
+    std::int64_t rows = 0;
+  };
 
   // Returns how many rows have this value, or nothing if the drill must end.
   std::optional<std::int64_t> count_rows(std::int64_t value) {
@@ -80,77 +89,150 @@ class DrainDrill : public Drill {
                   name_of(target) + " is ready after SIGTERM");
   }
 
-  // Returns the error, or "". Like a load balancer, it avoids a node that has closed its port.
-  std::string send_on_stream(std::size_t owner, const std::string& request) {
-    const std::size_t via = world_.machine(owner).listening() ? owner : (owner + 1) % world_.size();
-    const std::string body = fmt::format(R"({{"baton":{},"requests":[{}]}})", baton_, request);
+  // Like a load balancer, it avoids a node that has closed its port.
+  void send(Stream& stream, const std::string& request) {
+    if (!stream.error.empty()) return;
+    const std::size_t via = world_.machine(stream.entry).listening()
+                                ? stream.entry
+                                : (stream.entry + 1) % world_.size();
+    const std::string body =
+        fmt::format(R"({{"baton":{},"requests":[{}]}})", stream.baton, request);
     const auto response =
         world_.ask(via, http_request("POST", "/v2/pipeline", body), kDrainResponseBound);
-    if (!response) return "no response";
+    if (!response) {
+      stream.error = "no response";
+      return;
+    }
     const JsonCheck json(response->body);
-    if (response->status != 200 || json.at("/results/0/type") != "ok") return response->body;
-    baton_ = '"' + json.at("/baton") + '"';
-    return "";
+    if (response->status != 200 || json.at("/results/0/type") != "ok")
+      stream.error = fmt::format("{} {}", response->status, response->body);
+    stream.baton = '"' + json.at("/baton") + '"';
   }
 
-  std::string execute_on_stream(std::size_t owner, std::string_view sql) {
-    return send_on_stream(owner, fmt::format(R"({{"type":"execute","stmt":{{"sql":"{}"}}}})", sql));
+  void run_sql(Stream& stream, std::string_view sql) {
+    send(stream, fmt::format(R"({{"type":"execute","stmt":{{"sql":"{}"}}}})", sql));
+  }
+  void read(Stream& stream) { run_sql(stream, "SELECT count(*) FROM drain_drill"); }
+  void insert(Stream& stream) {
+    run_sql(stream, fmt::format("INSERT INTO drain_drill VALUES({})", value_));
+    ++stream.rows;
+  }
+  void close(Stream& stream) { send(stream, R"({"type":"close"})"); }
+
+  bool has_begun(const Stream& stream) {
+    return expect("healthy request failed", stream.error.empty(),
+                  "a transaction cannot begin: " + stream.error);
+  }
+
+  bool commit(Stream& stream, std::size_t target, TimePoint signalled) {
+    run_sql(stream, "COMMIT");
+    return expect("planned stop failed a request", stream.error.empty(),
+                  fmt::format("a transaction of {} failed within {} ms of the SIGTERM of {}: {}",
+                              name_of(stream.entry), (world_.now() - signalled) / milliseconds(1),
+                              name_of(target), stream.error));
+  }
+
+  Stream begin_reader(std::size_t entry) {
+    Stream reader{.entry = entry};
+    run_sql(reader, "BEGIN");
+    read(reader);
+    return reader;
+  }
+
+  // A stream with a TEMP table cannot be continued by another leader.
+  Stream begin_writer(std::size_t entry, bool has_temp_table) {
+    ++value_;
+    Stream writer{.entry = entry};
+    if (has_temp_table) run_sql(writer, "CREATE TEMP TABLE scratch(v)");
+    run_sql(writer, "BEGIN");
+    insert(writer);
+    return writer;
   }
 
   bool stop_in_transaction() {
-    const std::size_t owner = rng_.below(world_.size());
-    const std::size_t target = rng_.chance(1, 2) ? owner : leader();
-    const auto client = rng_.chance(1, 2) ? Client::commits : Client(rng_.between(1, 2));
-    const std::string insert = fmt::format("INSERT INTO drain_drill VALUES({})", ++value_);
-    baton_ = "null";
-    // A transaction with a TEMP table cannot be repeated on another leader.
-    std::string error = execute_on_stream(owner, "BEGIN");
-    if (error.empty() && rng_.chance(1, 2))
-      error = execute_on_stream(owner, "CREATE TEMP TABLE scratch(v)");
-    if (error.empty()) error = execute_on_stream(owner, insert);
-    if (!expect("healthy request failed", error.empty(), "a transaction cannot begin: " + error))
-      return false;
+    const std::size_t entry = rng_.below(world_.size());
+    const std::size_t target = rng_.chance(1, 2) ? entry : leader();
+    Stream writer = begin_writer(entry, rng_.chance(1, 2));
+    if (!has_begun(writer)) return false;
+    const std::uint64_t client = rng_.below(4);
+    const bool commits = client >= 2;
+    const bool is_done = commits       ? commit_in_stop(writer, target)
+                         : client == 0 ? fall_silent_in_stop(target)
+                                       : outlast_stop(writer, target);
+    close(writer);
+    return is_done && restore() &&
+           expect_rows("commit not applied exactly once", value_, commits ? writer.rows : 0);
+  }
 
+  bool commit_in_stop(Stream& writer, std::size_t target) {
     const TimePoint began = world_.now();
-    const Duration span = client == Client::commits        ? milliseconds(rng_.below(7'000))
-                          : client == Client::falls_silent ? Duration::zero()
-                                                           : 2 * kDrainTransactionsLimit;
+    const TimePoint end = began + milliseconds(rng_.below(7'000));
     if (!signal(target)) return false;
+    while (writer.error.empty() && world_.now() < end) {
+      world_.run_for(kDrainThinkTime);
+      insert(writer);
+    }
+    return commit(writer, target, began) && await_exit_within(target, began, world_.now() - began);
+  }
+
+  bool fall_silent_in_stop(std::size_t target) {
+    const TimePoint began = world_.now();
+    return signal(target) && await_exit_within(target, began, kDrainIdleLimit);
+  }
+
+  // The waits before and after the transfer of leadership share one limit.
+  bool outlast_stop(Stream& writer, std::size_t target) {
+    Stream reader = begin_reader(target);
+    const TimePoint began = world_.now();
+    if (!has_begun(reader) || !signal(target)) return false;
+    while (world_.machine(target).alive() && world_.now() < began + 2 * kDrainTransactionsLimit &&
+           !world_.violations().any()) {
+      insert(writer);
+      read(reader);
+      world_.run_for(kDrainThinkTime);
+    }
+    close(reader);
+    return await_exit_within(target, began, kDrainTransactionsLimit + kDrainThinkTime);
+  }
+
+  // A transaction that begins during the wait for an older one does not delay the exit. A follower
+  // leaves it to the leader, where it goes on.
+  bool begin_transaction_in_stop() {
+    const std::size_t target = rng_.below(world_.size());
     const Machine& machine = world_.machine(target);
-    std::int64_t rows = 1;
-    for (; error.empty() && world_.now() < began + span; ++rows) {
-      if (client == Client::never_ends && !machine.alive()) break;
-      error = execute_on_stream(owner, insert);
-      world_.run_for(std::min<Duration>(kDrainThinkTime, span));
+    Stream reader = begin_reader(target);
+    const TimePoint began = world_.now();
+    if (!has_begun(reader) || !signal(target)) return false;
+    while (world_.now() < began + swarm_.life.shutdown_delay + seconds(1)) {
+      world_.run_for(kDrainThinkTime);
+      read(reader);
     }
-    if (client == Client::commits) {
-      if (error.empty()) error = execute_on_stream(owner, "COMMIT");
-      if (!expect("planned stop failed a request", error.empty(),
-                  fmt::format("a transaction of {} failed {} ms after the SIGTERM of {}: {}",
-                              name_of(owner), (world_.now() - began) / milliseconds(1),
-                              name_of(target), error)))
-        return false;
+    const bool must_commit = machine.listening() && world_.leader().value_or(target) != target;
+    Stream writer = begin_writer(target, false);
+    close(reader);
+    const TimePoint released = world_.now();
+    while (machine.alive() && world_.now() < began + kDrainTransactionsLimit &&
+           !world_.violations().any()) {
+      world_.run_for(kDrainThinkTime);
+      insert(writer);
     }
-    const Duration needed = client == Client::commits        ? world_.now() - began
-                            : client == Client::falls_silent ? kDrainIdleLimit
-                                                             : kDrainTransactionsLimit;
-    if (!await_exit_within(target, began, needed)) return false;
-    send_on_stream(owner, R"({"type":"close"})");
+    if (!await_exit_within(target, began, released - began + kDrainThinkTime)) return false;
+    if (must_commit && !commit(writer, target, began)) return false;
+    close(writer);
     return restore() &&
-           expect_rows("commit not applied exactly once", value_,
-                       client == Client::commits ? rows : 0) &&
-           settle();
+           expect_rows("commit not applied exactly once", value_, must_commit ? writer.rows : 0);
   }
 
   bool await_exit_within(std::size_t target, TimePoint began, Duration needed) {
     const Machine& machine = world_.machine(target);
     // A clock may run 5 % slow.
     const Duration limit = (swarm_.life.shutdown_delay + needed) * 21 / 20 + kDrainOtherSteps;
+    const bool is_late = world_.now() > began + limit;
     world_.run_until([&machine] { return !machine.alive(); },
                      std::max(began + limit - world_.now(), Duration::zero()));
-    return expect("graceful stop too slow", !machine.alive(),
-                  fmt::format("{} still runs {} ms after SIGTERM, although its transaction "
-                              "justifies a wait of only {} ms",
+    return expect("graceful stop too slow", !is_late && !machine.alive(),
+                  fmt::format("{} has taken {} ms to stop, although its transactions "
+                              "justify a wait of only {} ms",
                               machine.name(), (world_.now() - began) / milliseconds(1),
                               needed / milliseconds(1))) &&
            await_exit(target);
@@ -219,32 +301,64 @@ class DrainDrill : public Drill {
            restore();
   }
 
-  // The node closes its database with writes in its queue, and must reopen it for them.
-  bool stop_in_snapshot_install() {
-    const std::size_t target = draw_follower();
-    if (!leave_behind(target)) return false;
+  // Returns how many writes the node has accepted. Its queue may be full.
+  std::int64_t queue_writes(std::size_t number, std::uint64_t count) {
     const api::Request request =
         http_request("POST", "/db/execute?queue&noleader",
                      fmt::format(R"j(["INSERT INTO drain_drill VALUES({})"])j", ++value_));
+    const auto room = std::min({count, swarm_.write_queue.capacity,
+                                swarm_.write_queue.bytes_max / kDrainQueuedBytesMax + 1});
     std::int64_t accepted = 0;
-    for (int i = 0; i < kDrainQueuedWrites; ++i) {
-      const auto response = world_.ask(target, request);
-      if (!response) return false;
-      if (response->status != 200) break;  // The queue is full.
+    for (std::uint64_t i = 0; i < room; ++i) {
+      const auto response = world_.ask(number, request, kDrainResponseBound);
+      if (!response || response->status != 200) break;
       ++accepted;
-      world_.run_for(kDrainQueueInterval);
     }
-    world_.network().heal(true);
-    // The leader commits nothing for a while, so the writes stay in the queue.
-    if (const auto led_by = world_.leader())
-      world_.machine(*led_by).stall(env::LaneKind::log, milliseconds(rng_.between(100, 1'500)));
-    const Machine& machine = world_.machine(target);
-    world_.run_until([&machine] { return !machine.running(); }, milliseconds(rng_.below(300)));
-    return signal(target) && await_exit(target) && restore() &&
-           expect_rows("queued write lost", value_, accepted);
+    return accepted;
   }
 
-  std::string baton_;  // As JSON.
+  // The node closes its database, and must reopen it for its queue and for the rest of its delay.
+  bool stop_in_snapshot_install() {
+    const std::size_t target = draw_follower();
+    const Machine& machine = world_.machine(target);
+    const Duration delay = swarm_.life.shutdown_delay;
+    if (!leave_behind(target)) return false;
+    const bool has_queue = delay == Duration::zero() || rng_.chance(1, 2);
+    const std::int64_t accepted = queue_writes(target, has_queue ? kDrainQueuedWrites : 0);
+    world_.network().heal(true);
+    if (has_queue) {
+      // The leader commits nothing for a while, so the writes stay in the queue.
+      if (const auto led_by = world_.leader())
+        world_.machine(*led_by).stall(env::LaneKind::log, milliseconds(rng_.between(100, 1'500)));
+      world_.run_until([&machine] { return !machine.running(); }, milliseconds(rng_.below(300)));
+    }
+    if (!signal(target)) return false;
+    world_.run_for(delay * 3 / 4);
+    const bool serves = world_.run_until(
+        [&machine] { return machine.running() || !machine.listening(); }, delay / 8);
+    if (delay > Duration::zero() &&
+        !expect("graceful stop cut a request", serves,
+                machine.name() + " keeps its database closed during -shutdown-delay"))
+      return false;
+    return await_exit(target) && restore() && expect_rows("queued write lost", value_, accepted);
+  }
+
+  // The other nodes must keep a quorum for the queue of the node that gets its signal last.
+  void stop_all_but_one_first() {
+    if (swarm_.life.shutdown_delay > Duration::zero() ||
+        longest_round(swarm_) + kDrainSignalSkew >= kDrillQuietPeriod || !settle())
+      return;
+    const std::size_t last = draw_follower();
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (i != last) world_.stop(i, false, std::nullopt);
+    world_.run_for(kDrainSignalSkew - milliseconds(5));
+    const std::int64_t accepted = queue_writes(last, 1);
+    if (!begin_stop(last, false)) return;
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (!await_exit(i)) return;
+    if (restore()) expect_rows("queued write lost", value_, accepted);
+  }
+
   std::int64_t value_ = 0;
 };
 

@@ -19,6 +19,11 @@ constexpr int kExecuteAttempts = 10;
 
 }  // namespace
 
+Duration longest_round(const Swarm& swarm) {
+  return 4 * swarm.network.delay_max +
+         12 * (swarm.disk_speed.sync_max + swarm.lanes.start_delay_max);
+}
+
 bool admits_drills(const World& world) {
   const Swarm& swarm = world.swarm();
   // The checks of the archive, the backups and the change feed are complete by now.

@@ -12,6 +12,13 @@
 
 namespace lockstep::sim {
 
+// Nodes that stop together stay for this long after the last write.
+inline constexpr Duration kDrillQuietPeriod = milliseconds(100);
+
+// The longest time for an election after TimeoutNow, or for a small forwarded write: four messages,
+// and two nodes that each finish a job of three syncs before they begin their own.
+[[nodiscard]] Duration longest_round(const Swarm& swarm);
+
 // Whether a drill may add tables and restart nodes after the checks of the workloads.
 [[nodiscard]] bool admits_drills(const World& world);
 

@@ -32,9 +32,11 @@ class RemovalDrill : public Drill {
                                     &D::remove_running_node,     &D::remove_reopening_node,
                                     &D::remove_node_once_ready,  &D::remove_between_changes,
                                     &D::stop_removed_node};
-    if (!rng_.chance(1, reaps() ? 1 : 2) || !settle()) return;
+    if (!rng_.chance(1, reaps() || !swarm_.life.step_down ? 1 : 2) || !settle()) return;
     if (reaps()) {
       rng_.chance(2, 3) ? lose_probe_replies() : regain_leadership();
+    } else if (!swarm_.life.step_down && rng_.chance(1, 2)) {
+      remove_from_bare_quorum();
     } else {
       (this->*kScenes.at(rng_.below(kScenes.size())))();
     }
@@ -56,11 +58,13 @@ class RemovalDrill : public Drill {
     const std::size_t first = leader();
     for (std::size_t i = up; i < voters; ++i) world_.crash((first + i) % voters, {}, std::nullopt);
     world_.run_for(swarm_.node.raft.election_timeout);
-    const std::size_t victim = (first + rng_.below(up)) % voters;
+    // Only a leader that keeps its leadership decides on its own removal.
+    const bool leader_leaves = !swarm_.life.step_down && rng_.chance(2, 3);
+    const std::size_t victim = leader_leaves ? first : (first + rng_.below(up)) % voters;
     const std::string otherwise =
         fmt::format("{} was removed, although the other {} voters that run are no majority of {}",
                     name_of(victim), up - 1, voters - 1);
-    if (rng_.chance(1, 2)) {
+    if (leader_leaves || rng_.chance(1, 2)) {
       if (begin_stop(victim, true) && await_exit(victim))
         expect("removal mishandled", !world_.life_oracle().last_stop(victim).status, otherwise);
       return;

@@ -17,6 +17,7 @@
 #include "sim/clients/workload.h"
 #include "sim/judges/life/life_oracle.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/run/life/drill.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -28,18 +29,9 @@ constexpr Duration kDrillWaitBound = seconds(90);
 // A healthy cluster takes a snapshot or commits a membership change within this time.
 constexpr Duration kDrillStepBound = seconds(3);
 constexpr Duration kDrillRequestInterval = milliseconds(35);
-// Nodes that stop together stay for this long after the last write.
-constexpr Duration kDrillQuietPeriod = milliseconds(100);
 // So few queued writes are committed well within the limit of 5 s.
 constexpr std::uint64_t kDrillQueuedMax = 3;
 constexpr std::int64_t kDrillFirstTag = 1'000'000'000;
-
-// The longest time for an election after TimeoutNow, or for a small forwarded write: four messages,
-// and two nodes that each finish a job of three syncs before they begin their own.
-Duration longest_round(const Swarm& swarm) {
-  return 4 * swarm.network.delay_max +
-         12 * (swarm.disk_speed.sync_max + swarm.lanes.start_delay_max);
-}
 
 class StopDrill : public std::enable_shared_from_this<StopDrill> {
  public:
@@ -51,7 +43,9 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     if (!settle()) return;
     for (std::size_t i = 0; i < world_.size(); ++i)
       if (!restart_under_load(i)) return;
-    if (longest_round(swarm_) < kDrillQuietPeriod && !restart_all()) return;
+    // Two clocks may differ by 10 %, so the delays of the nodes do not end together.
+    const Duration skew = swarm_.life.shutdown_delay / 10;
+    if (longest_round(swarm_) + skew < kDrillQuietPeriod && !restart_all()) return;
     if (!check_queued_writes() || !swarm_.draws(Fault::change_member) || swarm_.nodes < 3) return;
     if (leave_and_rejoin()) reap_and_rejoin();
   }
