@@ -186,9 +186,11 @@ std::size_t GracefulStop::count_with(Count count) const {
 }
 
 std::size_t GracefulStop::lost_by_step_down(node::Node& node) const {
-  if (!options_.step_down || !can_hand_over(node.status())) return 0;
+  if (!can_hand_over(node.status())) return 0;
   // In this version all streams live on the leader, and end with its leadership.
-  if (node.cluster_version() == wire::kFirstVersion) return lost_by_exit(node);
+  if (node.cluster_version() == wire::kFirstVersion)
+    return options_.step_down ? lost_by_exit(node) : 0;
+  // The writer may belong to another node's stream. Without a transfer, the exit aborts it too.
   const auto writer = node.streams().status().writer;
   return writer && !writer->is_repeatable && is_worth_waiting(node, writer->age, writer->idle) ? 1
                                                                                                : 0;

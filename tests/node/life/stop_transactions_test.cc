@@ -107,6 +107,19 @@ TEST_F(StopWithTransactions, a_leader_waits_for_a_transaction_that_cannot_be_rec
   EXPECT_TRUE(exits_within(leader_, seconds(1))) << violation();
 }
 
+TEST_F(StopWithTransactions, a_leader_that_does_not_hand_over_waits_for_such_a_transaction_too) {
+  Swarm swarm = calm_swarm();
+  swarm.life.step_down = false;
+  begin_with_table(swarm);
+  ASSERT_TRUE(run(follower_, "CREATE TEMP TABLE scratch(a)") && run(follower_, "BEGIN") &&
+              run(follower_, "INSERT INTO t VALUES(0)"))
+      << reply_;
+  world->stop(leader_, false, std::nullopt);
+  world->run_for(milliseconds(1'500));
+  EXPECT_TRUE(run(follower_, "COMMIT")) << reply_;
+  EXPECT_TRUE(exits_within(leader_, seconds(1))) << violation();
+}
+
 TEST_F(StopWithTransactions, in_version_1_a_leader_waits_before_it_hands_over) {
   const Swarm swarm = calm_swarm();
   world.emplace(1, swarm);
