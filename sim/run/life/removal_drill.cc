@@ -61,17 +61,23 @@ class RemovalDrill : public Drill {
     // Only a leader that keeps its leadership decides on its own removal.
     const bool leader_leaves = !swarm_.life.step_down && rng_.chance(2, 3);
     const std::size_t victim = leader_leaves ? first : (first + rng_.below(up)) % voters;
-    const std::string otherwise =
-        fmt::format("{} was removed, although the other {} voters that run are no majority of {}",
-                    name_of(victim), up - 1, voters - 1);
+    bool is_refused = false;
     if (leader_leaves || rng_.chance(1, 2)) {
-      if (begin_stop(victim, true) && await_exit(victim))
-        expect("removal mishandled", !world_.life_oracle().last_stop(victim).status, otherwise);
-      return;
+      if (!begin_stop(victim, true) || !await_exit(victim)) return;
+      is_refused = !world_.life_oracle().last_stop(victim).status;
+    } else {
+      is_refused = !remove((first + rng_.below(up)) % voters, victim);
     }
-    const auto response = request_removal((first + rng_.below(up)) % voters, victim);
-    if (expect("removal mishandled", !response || response->status != 200, otherwise))
-      execute("CREATE TABLE IF NOT EXISTS removal_drill(v)");
+    // A removal that was only appended cannot commit, and blocks every write.
+    for (std::size_t i = 0; i < voters; ++i) {
+      const Machine& machine = world_.machine(i);
+      if (machine.running() && !machine.node().core().membership().is_voter({name_of(victim)}))
+        is_refused = false;
+    }
+    expect(
+        "removal mishandled", is_refused,
+        fmt::format("{} was removed, although the other {} voters that run are no majority of {}",
+                    name_of(victim), up - 1, voters - 1));
   }
 
   bool remove(std::size_t via, std::size_t victim) {
