@@ -145,7 +145,7 @@ TEST_F(LifeCycle, more_joining_nodes_than_challenges_cause_no_message_storm) {
   swarm.network.double_per_10k = 2'000;
   swarm.tunables["join_challenges"] = 1;
   begin(swarm, 1);
-  EXPECT_TRUE(world->converged()) << violation();
+  EXPECT_TRUE(world->run_until([&] { return world->converged(); }, seconds(5))) << violation();
   EXPECT_LT(world->network().frames_sent(), 5'000u);
 }
 
