@@ -11,6 +11,7 @@
 
 #include "base/instruments.h"
 #include "node/stream/streams.h"
+#include "sim/machine/util/excluded.h"
 #include "storage/log/log_format.h"
 #include "storage/log/spares.h"
 
@@ -74,6 +75,7 @@ std::string left_on_disk(Machine& machine, LogIndex first_index) {
 std::string left_without_snapshot(World& world, Machine& machine) {
   const Swarm& swarm = world.swarm();
   const node::Node& node = machine.node();
+  static_assert(excluded("a node's account of its resources"));
   const node::NodeStatus status = node.status();
   if (const std::uint64_t bytes = machine.scarcity().used_bytes(); bytes > 0)
     return fmt::format("{} bytes of the memory budget are reserved", bytes);

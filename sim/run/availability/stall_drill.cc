@@ -81,6 +81,7 @@ class StallDrill {
       machine.hold_applier(true);
     }
     read_for(follower, stall_span());
+    check_readyz(follower);
     const std::size_t successor = rng_.chance(2, 3) ? follower : rng_.below(world_.size());
     if (const auto leader = world_.leader())
       world_.machine(*leader).as_step([to = world_.machine(successor).name()](node::Node& node) {
@@ -96,6 +97,18 @@ class StallDrill {
       write_and_read(follower);
       watch(milliseconds(rng_.between(1, 4'000)));
     }
+  }
+
+  // The oracle reads the node's status, but a load balancer reads /readyz.
+  void check_readyz(std::size_t follower) {
+    const Machine& machine = world_.machine(follower);
+    const auto is_unready = [&] { return machine.running() && !machine.node().status().ready; };
+    if (!is_unready()) return;
+    const Exchange exchange =
+        send(follower, {.method = "GET", .target = "/readyz", .headers = {}, .body = {}});
+    if (exchange.fate == Fate::answered && exchange.response.status == 200 && is_unready())
+      world_.violations().report(world_.now(), "node readiness is wrong",
+                                 machine.name() + " applies nothing, but /readyz returns 200");
   }
 
   api::Request next_write() {
@@ -153,6 +166,10 @@ class StallDrill {
   }
 
   Answer ask(std::size_t machine, api::Request request) {
+    return read_answer(send(machine, std::move(request)));
+  }
+
+  Exchange send(std::size_t machine, api::Request request) {
     const auto exchange = std::make_shared<std::optional<Exchange>>();
     world_.clients().send(machine, std::move(request), kStallReadBound,
                           [exchange](Exchange got) { *exchange = std::move(got); });
@@ -160,7 +177,7 @@ class StallDrill {
       world_.run_until([&exchange] { return exchange->has_value(); }, kStallLookInterval);
       look();
     }
-    return read_answer(exchange->value_or(Exchange{}));
+    return exchange->value_or(Exchange{});
   }
 
   void watch(Duration span) {

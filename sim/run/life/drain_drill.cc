@@ -368,7 +368,10 @@ void run_drain_drill(World& world) {
   const Swarm& swarm = world.swarm();
   // Workers that are preempted for long leave no step with a bound.
   const bool is_prompt = swarm.lanes.pauses_per_1k == 0 || swarm.lanes.pause_max <= milliseconds(1);
-  if (!admits_drills(world) || !swarm.tunables.empty() || !is_prompt) return;
+  if (!admits_drills(world)) return;
+  if ((!swarm.tunables.empty() || !is_prompt) &&
+      excluded("stop drills with short limits or slow workers"))
+    return;
   DrainDrill drill(world);
   drill.run();
   drill.clean_up();

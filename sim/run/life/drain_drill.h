@@ -1,7 +1,7 @@
 // The drain drill stops a node of a healthy cluster while work is in progress: an open transaction,
-// a slow request, or queued writes on a node that is about to install a snapshot. It judges by what
-// the clients see, and by the limits of "Stop a node" in docs/operations/cluster.md. The work must
-// be finished if it fits within those limits, and must not delay the exit for longer.
+// a slow request, or queued writes, also on a node that installs a snapshot or stops last. It
+// judges by what the clients see, and by the limits of "Stop a node" in docs/operations/cluster.md.
+// The work must be finished if it fits within those limits, and must not delay the exit for longer.
 #pragma once
 
 namespace lockstep::sim {

@@ -316,7 +316,10 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
 }  // namespace
 
 void run_stop_drill(World& world) {
-  if (!world.swarm().stop_drill || world.swarm().lanes.pauses_per_1k > 0) return;
+  if (!world.swarm().stop_drill) return;
+  if (world.swarm().lanes.pauses_per_1k > 0 &&
+      excluded("stop drills with short limits or slow workers"))
+    return;
   std::make_shared<StopDrill>(world)->run();
   if (world.violations().any()) return;
   // A drill that ended early may have left nodes stopped.
