@@ -136,6 +136,8 @@ void Application::start_job(std::optional<std::size_t> target) {
                                                                 : 25)
                                 ? 40
                                 : 2);
+  // The transaction outlasts the leader, and is repeated by the next one.
+  if (target_ && often(40)) think_max_ = shared_.world.swarm().node.raft.election_timeout;
   advance();
 }
 
@@ -338,12 +340,14 @@ void Application::send(Call call, Then then) {
   api::Request request = encode_call(call);
   if (call.flaw == Flaw::invalid_body) damage_body(request, rng_.next());
   const bool is_long = call.statements().size() > 2 && has_role(call, Role::write);
+  const bool commits = has_role(call, Role::commit) || has_role(call, Role::release);
   const bool can_hedge = !call.key.empty() && !call.baton.empty() && call.flaw == Flaw::none;
   World& world = shared_.world;
-  if (shared_.has_schema && often(!is_long ? 1 : call.key.empty() ? 15 : 60))
+  if (shared_.has_schema && often(!is_long ? 1 : call.key.empty() ? 10 : 40))
     cancel_writes_soon(world, rng_);
   stream_->send(std::move(call), shared_.now());
-  if (!can_hedge || !often(is_long ? 30 : 5)) return attempt(request, 1, std::move(then));
+  if (!can_hedge || !often(commits ? 45 : is_long ? 30 : 5))
+    return attempt(request, 1, std::move(then));
   // A proxy repeats the request while the first copy is under way, and drops that copy's response.
   world.clients().send(next_node(1), request, world.swarm().client_timeout, [](const Exchange&) {});
   stream_->no_response();

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -21,9 +22,12 @@ namespace lockstep::sim {
 class HranaClients::Run {
  public:
   Run(World& world, TimePoint until)
-      : world_(world), rng_(world.rng().derive("Hrana clients")), shared_(world) {
+      : world_(world),
+        rng_(world.rng().derive("Hrana clients")),
+        shared_(world),
+        began_(world.now()) {
     shared_.until = until;
-    for (std::uint64_t left = rng_.between(2, 5); left > 0; --left)
+    for (std::uint64_t left = kApplications; left > 0; --left)
       applications_.emplace_back(shared_, rng_.derive("application", left));
     schedule_burst();
   }
@@ -47,35 +51,60 @@ class HranaClients::Run {
   }
 
  private:
-  static constexpr std::uint64_t kBurstPauseMaxMs = 700;
+  // Faults keep many of them waiting, so a burst takes a few of those that are idle.
+  static constexpr std::uint64_t kApplications = 9;
+  static constexpr std::uint64_t kBurstPauseMaxMs = 900;
+  // Bursts follow each other quickly while the run is behind this number of entries by its end.
+  static constexpr std::int64_t kEntriesWanted = 100;
+  static constexpr std::uint64_t kShortPauseMaxMs = 150;
   static constexpr std::size_t kRowBytesMax = 450;  // In JSON, with a share of the columns.
   static constexpr Duration kFinalReadBound = seconds(20);
 
+  [[nodiscard]] bool is_behind() const {
+    return world_.leader() &&
+           std::ssize(world_.write_oracle().stream_proposals()) * (shared_.until - began_) <=
+               kEntriesWanted * (world_.now() - began_);
+  }
+
   void schedule_burst() {
-    const TimePoint next = world_.now() + milliseconds(rng_.below(kBurstPauseMaxMs) + 1);
+    const TimePoint next =
+        world_.now() +
+        milliseconds(rng_.below(is_behind() ? kShortPauseMaxMs : kBurstPauseMaxMs) + 1);
     if (next >= shared_.until) return;
     world_.queue().at(next, [this] {
       has_settings_ = has_settings_ || are_stream_foreign_keys_settled(world_);
       if (!has_settings_) return schedule_burst();
       if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4)) switch_mode_soon();
       shared_.generator.change_focus();
-      if (world_.swarm().concurrent_transactions && rng_.chance(1, 6))
+      if (world_.swarm().concurrent_transactions && rng_.chance(1, 5))
         shared_.generator.focus_on_rowid();
       // Such a leader has constraint errors from rows that never commit.
-      const std::optional<std::size_t> doomed = rng_.chance(2, 3) ? doomed_leader() : std::nullopt;
+      const std::optional<std::size_t> doomed = rng_.chance(3, 4) ? doomed_leader() : std::nullopt;
       if (doomed) shared_.generator.focus_on_name();
-      for (hrana::Application& each : applications_) {
-        if (each.is_idle() && rng_.chance(3, 4)) each.start_job(doomed);
-        if (!shared_.has_schema) break;
-      }
+      start_jobs(doomed);
       schedule_burst();
     });
   }
 
-  // A node that leads although it is deposed, or cannot exchange messages with most others.
-  [[nodiscard]] std::optional<std::size_t> doomed_leader() const {
+  void start_jobs(std::optional<std::size_t> target) {
+    std::uint64_t left = shared_.has_schema ? rng_.between(2, 4) : 1;
+    const std::size_t first = rng_.below(kApplications);
+    for (std::size_t i = 0; i < kApplications && left > 0; ++i) {
+      hrana::Application& each = applications_[(first + i) % kApplications];
+      if (!each.is_idle()) continue;
+      each.start_job(target);
+      --left;
+    }
+  }
+
+  // A node that leads although it is deposed, cannot exchange messages with most others, or has not
+  // committed the entry that it had proposed at the previous call.
+  std::optional<std::size_t> doomed_leader() {
     const std::optional<std::size_t> leader = world_.leader();
     if (!leader || world_.deposed_leader()) return world_.deposed_leader();
+    const raft::Core& core = world_.machine(*leader).node().core();
+    const LogIndex proposed = std::exchange(proposed_, core.last_index());
+    if (core.commit() < std::min(proposed, core.last_index())) return leader;
     std::size_t unreachable = 0;
     for (std::size_t i = 0; i < world_.size(); ++i)
       if (!world_.machine(i).running() || world_.network().is_cut(*leader, i) ||
@@ -138,8 +167,10 @@ class HranaClients::Run {
   World& world_;
   Rng rng_;
   hrana::Shared shared_;
+  const TimePoint began_;
   std::deque<hrana::Application> applications_;
   bool has_settings_ = false;
+  LogIndex proposed_;  // See doomed_leader().
 };
 
 HranaClients::HranaClients(World& world) : world_(world) {}

@@ -49,7 +49,7 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
   const bool forwards =
       swarm.hrana_clients || swarm.draws(Act::interactive_lists) || swarm.draws(Act::queue);
   if (forwards && swarm.any_fault() && swarm.disturbed == Disturbed::anything &&
-      Rng(seed).derive("slow forwards").chance(1, 2))
+      Rng(seed).derive("slow forwards").chance(swarm.hrana_clients ? 3 : 2, 4))
     wanted.push_back(kSlowForwards);
   return wanted;
 }

@@ -44,7 +44,7 @@
 
 // The leader's side of streams.
 {"step_offload_bytes", 1, 1'000},
-{"step_timeout", milliseconds(30), seconds(1)},
+{"step_timeout", milliseconds(30), milliseconds(250)},
 {"refused_commit_wait", milliseconds(1), milliseconds(500)},
 {"concurrent_cost_max", 20, 1'000},
 {"stream_owner_silence_max", milliseconds(10), milliseconds(400)},
