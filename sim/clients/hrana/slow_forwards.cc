@@ -62,7 +62,7 @@ class SlowForwards : public std::enable_shared_from_this<SlowForwards> {
   bool hold(const Message& message) {
     // Decoding every frame would be expensive. The clients' keys begin with these two words.
     const std::string& bytes = message.frame;
-    const bool is_chosen = rng_.chance(1, steps_time_out_ ? 4 : 8);
+    const bool is_chosen = rng_.chance(1, steps_time_out_ ? 2 : 8);
     if (!is_chosen && !bytes.contains(kQueueTarget) && !bytes.contains("hrana ") &&
         !bytes.contains("task "))
       return false;
