@@ -272,6 +272,11 @@ std::vector<Aim> draw_aims(Rng& rng, const Swarm& swarm) {
     const Trigger moment = moments.take(rng);
     aims.push_back(draw_aim_at(rng, swarm, moment));
   }
+  // The leader goes on running transactions whose entries the next leader replaces.
+  if (swarm.hrana_clients && swarm.nodes > 1 && swarm.draws(Fault::isolate_one))
+    aims.insert(aims.begin(), {.moment = Trigger::commit_proposed,
+                               .fault = Fault::isolate_one,
+                               .length_max = 8 * swarm.node.raft.election_timeout});
   // The commit is still on its way to the leader when its client retries at another node.
   if (moment_weight(Trigger::keyed_commit, swarm) > 0 && swarm.draws(Fault::clog))
     aims.insert(aims.begin(),
