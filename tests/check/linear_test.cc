@@ -94,6 +94,20 @@ TEST(Linear, a_value_out_of_nowhere_is_said_to_be_one) {
   EXPECT_EQ(result.failure->core, std::vector<std::uint32_t>{1});
 }
 
+TEST(Linear, a_value_out_of_nowhere_is_shown_with_the_attempts_to_write_it) {
+  Operation cas = write(3, "9", 2, 7);
+  cas.kind = Kind::cas;
+  cas.expected = "1";
+  cas.matched = false;
+  const LinearResult result =
+      check({write(1, "1", 0, 1), cas, read(2, "9", 3, 4), write(4, "9", 8, 9)});
+  ASSERT_TRUE(result.failure);
+  const std::string& words = result.failure->words;
+  EXPECT_TRUE(words.contains("if it had run twice:\n  cas(x, 1 -> 9)")) << words;
+  EXPECT_TRUE(words.contains("was invoked later:\n  write(x, 9)")) << words;
+  EXPECT_FALSE(words.contains("write(x, 1)")) << words;
+}
+
 TEST(Linear, hitting_a_limit_is_unknown_and_says_why) {
   Rng rng(1);
   const History history = random_history(rng, {.model = Model::reg,

@@ -72,6 +72,27 @@ std::string list_core(const Complaint& complaint, const Counterexample& example)
   return out;
 }
 
+// The operations that tried to write the value that `seen` observed, and why each does not count.
+std::string attempts_to_write(const History& history, const Operation& seen) {
+  if (seen.kind != Kind::read && seen.kind != Kind::cas) return "";
+  const Value& value = seen.kind == Kind::cas ? seen.expected : seen.value;
+  std::string out;
+  std::size_t shown = 0;
+  for (const Operation& o : history.operations) {
+    if ((o.kind != Kind::write && o.kind != Kind::cas) || o.key != seen.key || o.value != value)
+      continue;
+    const char* reason = nullptr;
+    if (o.called > seen.returned) reason = "was invoked later";
+    if (o.outcome == Outcome::fail) reason = "was reported as failed";
+    if (o.kind == Kind::cas && o.outcome == Outcome::ok && !o.matched)
+      reason = "reported a mismatch, as it would if it had run twice";
+    if (reason != nullptr && shown++ < kLinesMax)
+      out += fmt::format("An attempt to write that value {}:\n  {}\n", reason,
+                         describe(o, history.unit));
+  }
+  return out;
+}
+
 }  // namespace
 
 Counterexample explain_made_up(const Complaint& complaint, std::uint32_t operation) {
@@ -82,6 +103,7 @@ Counterexample explain_made_up(const Complaint& complaint, std::uint32_t operati
       "{}{}.\nIt observed a value that no operation invoked before its return could have "
       "written.\n",
       subject(complaint), describe(seen, complaint.history.unit));
+  out.words += attempts_to_write(complaint.history, seen);
   return out;
 }
 
