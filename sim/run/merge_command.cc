@@ -16,7 +16,8 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr std::string_view kMergeUsage = R"(usage: lockstep-sim merge [--output FILE] RECORD...
+constexpr std::string_view kMergeUsage =
+    R"(usage: lockstep-sim merge [--output FILE] [--stats] RECORD...
 
 Combines the records that sweeps wrote with --record, or that earlier merges wrote, and prints the
 totals, the failing seeds and the missing seeds. A directory stands for its files *.json. All
@@ -25,6 +26,7 @@ records must have the same build and options, and no seed may be in two of them.
   --output FILE  write the merged record to FILE; an existing FILE is replaced only if the merged
                  record includes all of its seeds
   --json         print the merged record instead of text
+  --stats        also print the tables of counters and coverage
   -h, --help     print this help
 
 Exit status: 0 every seed ran and passed; 1 a seed failed, or 20000 or more seeds left something
@@ -35,17 +37,19 @@ struct MergeOptions {
   std::vector<std::string> inputs;
   std::string output;
   bool json = false;
+  bool stats = false;
   bool help = false;
 };
 
 Result<MergeOptions> parse_merge_options(const std::vector<std::string>& arguments) {
   MergeOptions options;
-  TRY_ASSIGN(const auto given, split_command_line(arguments, {"--output"}, {"--json"}));
+  TRY_ASSIGN(const auto given, split_command_line(arguments, {"--output"}, {"--json", "--stats"}));
   for (const auto& [name, value] : given) {
     if (name == "--output" && value.empty()) return fail(Errc::invalid, "--output needs a path");
     if (name.empty()) options.inputs.push_back(value);
     if (name == "--output") options.output = value;
     if (name == "--json") options.json = true;
+    if (name == "--stats") options.stats = true;
     if (name == "--help") options.help = true;
   }
   if (options.inputs.empty() && !options.help)
@@ -113,10 +117,11 @@ Status write_merged(const std::string& path, const SweepRecord& merged) {
   return writer.write(merged);
 }
 
-std::string merged_text(const SweepRecord& record, const SweepReport& totals, bool lacks_coverage) {
-  std::string text =
-      fmt::format("lockstep-sim {}{}{}\n{}", describe(record.build),
-                  record.options.empty() ? "" : " with ", record.options, summary_line(totals));
+std::string merged_text(const SweepRecord& record, const SweepReport& totals, bool lacks_coverage,
+                        bool stats) {
+  std::string text = fmt::format("lockstep-sim {}{}{}\n{}", describe(record.build),
+                                 record.options.empty() ? "" : " with ", record.options,
+                                 stats ? describe(totals, true) : summary_line(totals));
   const SeedSet missing = record.missing();
   const std::string sweep = SeedSet(record.sweep).text();
   text += missing.empty() ? fmt::format("complete: every seed of {} ran\n", sweep)
@@ -138,10 +143,11 @@ Result<int> merge_and_report(const MergeOptions& options) {
   if (!options.output.empty()) TRY(write_merged(options.output, merged));
   SweepReport totals;
   restore_totals(merged, totals);
+  totals.tries_all = false;  // The record itself says what was never reached.
   const bool lacks_coverage =
       totals.seeds >= SweepReport::kCoverageSeeds && !merged.never_reached.empty();
-  fmt::print("{}",
-             options.json ? record_json(merged) : merged_text(merged, totals, lacks_coverage));
+  fmt::print("{}", options.json ? record_json(merged)
+                                : merged_text(merged, totals, lacks_coverage, options.stats));
   if (merged.options.contains("--workload") && totals.has_only_failed_transactions())
     return fail(Errc::invalid, "no transaction succeeded, so the sweep proves nothing");
   if (!merged.failures.empty() || lacks_coverage) return 1;
