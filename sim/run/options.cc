@@ -10,6 +10,7 @@
 
 #include "base/duration.h"
 #include "base/flags/command_line.h"
+#include "sim/run/record/record_file.h"
 
 namespace lockstep::sim {
 namespace {
@@ -133,9 +134,10 @@ Status set_value(std::string_view name, std::string_view value, SimOptions& opti
     options.first_seed = options.last_seed = *number;
     return {};
   }
-  if (*number == 0 || *number > 1'000'000) {
+  const unsigned least = name == "--shrink-limit" ? 0 : 1;
+  if (*number < least || *number > 1'000'000) {
     return fail(Errc::invalid,
-                fmt::format("{} {}: expected a number from 1 to 1000000", name, value));
+                fmt::format("{} {}: expected a number from {} to 1000000", name, value, least));
   }
   const auto small = static_cast<unsigned>(*number);
   if (name == "--jobs") options.jobs = small;
@@ -226,13 +228,31 @@ Status check_plan_combination(const SimOptions& options, bool seeds_given) {
                 "all use the built-in workloads");
   if (options.shrink && options.causality)
     return fail(Errc::invalid, "use --shrink first, and then --causality with --replay");
-  if (!options.shrink &&
-      (!options.plan_file.empty() || options.shrink_limit_s != SimOptions().shrink_limit_s))
-    return fail(Errc::invalid,
-                "--plan and --shrink-limit require --shrink; --replay FILE runs a plan");
+  if (!options.shrink && options.shrink_limit_s != SimOptions().shrink_limit_s)
+    return fail(Errc::invalid, "--shrink-limit requires --shrink");
   if (options.bug_until && (options.bug == Bug::none || options.shrink || options.causality))
     return fail(Errc::invalid,
                 "--bug-until requires --bug, and cannot be combined with --shrink or --causality");
+  return {};
+}
+
+// --plan alone stands for --shrink --shrink-limit 0. It is easily mistaken for --replay, so it does
+// not replace a file.
+Status settle_plan_without_shrink(SimOptions& options) {
+  if (options.shrink || options.plan_file.empty()) return {};
+  if (!options.single || options.causality || options.bug_until || options.hours > 0 ||
+      options.days > 0 || !options.found_story_file.empty())
+    return fail(Errc::invalid,
+                "--plan requires --shrink, or --seed without --causality, --bug-until, --soak, "
+                "--age, --write-scenario and --find-scenario; --replay FILE runs a plan");
+  const bool is_regular_file = hash_of_file(options.plan_file).has_value();
+  if (is_regular_file)
+    return fail(Errc::invalid,
+                fmt::format("--plan {}: the file exists. Remove it to save the seed there, or run "
+                            "it with --replay",
+                            options.plan_file));
+  options.shrink = true;
+  options.shrink_limit_s = 0;
   return {};
 }
 
@@ -269,6 +289,7 @@ Result<SimOptions> parse_sim_options(const std::vector<std::string>& arguments) 
     return fail(Errc::invalid, "either --seed N or --seeds A..B is required, or --replay FILE");
   }
   TRY(check_plan_combination(options, seeds_given));
+  TRY(settle_plan_without_shrink(options));
   TRY(check_sweep_combination(options));
   TRY(check_debug_options(options.debug));
   TRY(check_debug_combination(options));
@@ -305,6 +326,7 @@ std::string_view sim_usage() {
        lockstep-sim --seed N --at TIME [--node NAME [--sql QUERY]]
        lockstep-sim --seeds A..B [--jobs N] [--twice] [--bug NAME]
        lockstep-sim --seed N --shrink [--plan FILE]
+       lockstep-sim --seed N --plan FILE
        lockstep-sim --replay FILE
        lockstep-sim --seed N --write-scenario FILE [--bug NAME]
        lockstep-sim merge RECORD...                 combine the records of shards
@@ -357,8 +379,10 @@ faults, and checks invariants. The same binary and seed always produce the same 
 From a failure to its cause (with --seeds, for the lowest failing seed):
   --shrink               reduce the run to a short plan of faults and client operations that
                          violates the same invariant, write it to a file, and replay it
-  --plan FILE            the file for --shrink (default: seed-N.plan, or shrunk.plan for a replay)
-  --shrink-limit S       stop shrinking after S seconds of CPU time in all processes (default 45)
+  --plan FILE            the file for --shrink (default: seed-N.plan, or shrunk.plan for a replay);
+                         without --shrink, save the run of --seed, even if it passes, in a new FILE
+  --shrink-limit S       stop shrinking after S seconds of CPU time in all processes (default 45);
+                         0 saves the run without shrinking it
   --replay FILE          run a plan in place of a seed, and say where it diverges from its recording
   --causality            continue the run from many moments with other faults, and show when the
                          failure became likely and when certain; --report draws the curve

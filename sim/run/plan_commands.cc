@@ -93,19 +93,63 @@ std::string shrink_summary(const Plan& before, const Shrunk& shrunk, const Trial
       trials.has_bug() ? ", and passes without the injected bug" : "");
 }
 
+std::string plan_path(const SimOptions& options, std::uint64_t seed) {
+  if (!options.plan_file.empty()) return options.plan_file;
+  return options.plan ? "shrunk.plan" : fmt::format("seed-{}.plan", seed);
+}
+
+Result<int> replay_saved(SimOptions options, const std::string& saved, const std::string& path) {
+  TRY_ASSIGN(Plan plan, parse_plan(saved));
+  use_plan(options, std::move(plan), path);
+  return run_sweep_command(options);
+}
+
+// `run` is a run of the plan itself, because a seed's trace has other events than that of its plan.
+Result<int> save_whole_run(const SimOptions& options, Plan plan, const SeedReport& run,
+                           const std::string& path) {
+  plan.violates = run.violation ? run.violation->rule : "";
+  plan.workload_requests = recording_of(run).workload_requests;
+  plan.hash = run.hash;
+  plan.checkpoints = run.checkpoints;
+  plan.bug = options.bug == Bug::none ? "" : bug_name(options.bug);
+  const std::string saved = plan_text(plan);
+  TRY(write_output_file("--plan", path, saved));
+  fmt::print(text_stream(options), "wrote {}, not shrunk: {} and {}\n", check::printable(path),
+             counted(count_faults(plan), "fault"), counted(count_operations(plan), "operation"));
+  return replay_saved(options, saved, path);
+}
+
+Result<int> save_passing_run(const SimOptions& options) {
+  SimOptions recording = options;
+  recording.debug = {};
+  recording.histories.clear();
+  recording.records = true;
+  SeedReport run;
+  sweep_in_order(recording, [&run](const SeedReport& report) {
+    run = report;
+    return false;
+  });
+  if (run.recording.empty())
+    return fail(Errc::invalid, fmt::format("{} could not be recorded as a plan", run_name(run)));
+  const Plan plan = recording_of(run);
+  return save_whole_run(options, plan, trials_for(options, run).run({plan}),
+                        plan_path(options, run.seed));
+}
+
 }  // namespace
 
 Result<int> run_shrink_command(const SimOptions& options) {
   std::FILE* const text = text_stream(options);
   const auto failure = lowest_failure(options);
+  const bool only_saves = options.shrink_limit_s == 0;
+  if (!failure && only_saves && options.single) return save_passing_run(options);
   if (!failure) return report_no_failure(options, "--shrink");
-  std::string path = options.plan_file;
-  if (path.empty())
-    path = options.plan ? "shrunk.plan" : fmt::format("seed-{}.plan", failure->seed);
+  const std::string path = plan_path(options, failure->seed);
   fmt::print(text, "{}\n", violation_headline(*failure));
   std::fflush(text);
   Trials trials = trials_for(options, *failure);
   TRY_ASSIGN(FailingPlan start, trials.record(failing_run(options, *failure)));
+  if (only_saves) return save_whole_run(options, std::move(start.plan), start.run, path);
   if (trials.has_bug() && trials.run({start.plan, {}, true}).violation)
     return fail(Errc::invalid,
                 "the run also fails without the injected bug; shrink it without --bug");
@@ -120,11 +164,7 @@ Result<int> run_shrink_command(const SimOptions& options) {
   fmt::print(text, "{}wrote {}", shrink_summary(before, shrunk, trials), check::printable(path));
   const bool is_short = shrunk.plan.steps.size() <= kPrintedStepsMax;
   fmt::print(text, "{}\n", is_short ? ":\n\n" + saved : "");
-
-  SimOptions replay = options;
-  TRY_ASSIGN(Plan plan, parse_plan(saved));
-  use_plan(replay, std::move(plan), path);
-  return run_sweep_command(replay);
+  return replay_saved(options, saved, path);
 }
 
 Result<int> run_causality_command(const SimOptions& options) {
