@@ -14,33 +14,63 @@
 namespace lockstep::sim {
 namespace {
 
-bool committed_unseen(const RequestRecord& request) {
-  return request.committed_at > 0 && request.outcome == check::Outcome::info;
-}
-
-// A retry that the application sent long after its first attempt cannot be told from a new write.
-bool is_retry_of(const RequestRecord& first, const RequestRecord& second) {
+// Only ordered requests are known to belong to their client, and only until a restart. A retry that
+// the application sent long after its first attempt cannot be told from a new write.
+bool may_be_retry_of(const RequestRecord& first, const RequestRecord& second) {
   constexpr std::uint64_t kRequestsBetweenMax = 200;
-  return second.id - first.id <= kRequestsBetweenMax;
+  const bool knows_clients =
+      first.turn > 0 && second.turn > 0 && !(first.fault && kills_application(first.fault->kind));
+  return second.id > first.id && second.id - first.id <= kRequestsBetweenMax &&
+         (second.client == first.client || !knows_clients);
 }
 
-bool advise_on_duplicate(const Journal& journal, Advice& advice) {
-  std::map<std::uint64_t, const RequestRecord*> unseen;  // By fingerprint.
-  const RequestRecord* first = nullptr;
-  const RequestRecord* second = nullptr;
+// The first request that may be a retry of `first` and `matches`, preferably of the same client.
+const RequestRecord* find_retry(const Journal& journal, const RequestRecord& first,
+                                const auto& matches) {
+  const RequestRecord* found = nullptr;
   for (const RequestRecord& request : journal) {
-    if (!request.is_proposed) continue;
-    const auto earlier = unseen.extract(request.fingerprint);
-    if (earlier && request.committed_at > 0 && is_retry_of(*earlier.mapped(), request)) {
-      first = earlier.mapped();
-      second = &request;
-    }
-    if (committed_unseen(request)) unseen[request.fingerprint] = &request;
-    // An attempt that never committed leaves the earlier one waiting for its retry.
-    if (earlier && request.committed_at == 0 && request.outcome != check::Outcome::ok)
-      unseen[request.fingerprint] = earlier.mapped();
+    if (!may_be_retry_of(first, request) || !matches(request)) continue;
+    if (request.client == first.client) return &request;
+    if (found == nullptr) found = &request;
   }
-  if (first == nullptr) return false;
+  return found;
+}
+
+// The next request with the statements and values of `first` that committed or had a result.
+const RequestRecord* unchanged_retry(const Journal& journal, const RequestRecord& first) {
+  return find_retry(journal, first, [&first](const RequestRecord& request) {
+    return request.fingerprint == first.fingerprint &&
+           (request.committed_at > 0 || request.outcome == check::Outcome::ok);
+  });
+}
+
+// The newest request with the key of `first`, which is `first` if it was not sent again.
+const RequestRecord& last_attempt(const Journal& journal, const RequestRecord& first) {
+  if (first.key.empty()) return first;
+  return *std::ranges::find(journal | std::views::reverse, first.key, &RequestRecord::key);
+}
+
+// The key has done all that it can: a driver chose it, or the client repeated it until it gave up.
+bool gave_up_with_key(const Journal& journal, const RequestRecord& first) {
+  return !first.key.empty() && (first.is_hrana || last_attempt(journal, first).id != first.id);
+}
+
+bool advise_on_duplicate(const Journal& journal, const RequestRecord& first, Advice& advice) {
+  const RequestRecord* const second = unchanged_retry(journal, first);
+  if (second == nullptr || second->committed_at == 0) return false;
+  advice.requests.insert({first.id, second->id});
+  if (gave_up_with_key(journal, first) && second->key != first.key) {
+    const RequestRecord& last = last_attempt(journal, first);
+    advice.sentences.push_back(fmt::format(
+        "This write was applied twice, because the application ran it again after an unknown "
+        "outcome; make it detect that it has already run, for example by inserting a unique ID of "
+        "the work in the same transaction. The cluster committed {} at index {}, the client gave "
+        "up on its key after {}, and {} committed the same statements as a new write at index {}.",
+        request_name(first), first.committed_at, request_name(last), request_name(*second),
+        second->committed_at));
+    advice.requests.insert(last.id);
+    return true;
+  }
   const char* remedy = "send an Idempotency-Key, and the same key with every retry";
   if (!second->key.empty())
     remedy = "send the same Idempotency-Key with every attempt, not a new one";
@@ -51,10 +81,16 @@ bool advise_on_duplicate(const Journal& journal, Advice& advice) {
   advice.sentences.push_back(fmt::format(
       "This write was applied twice; {}. The cluster committed {} at index {}, but the client did "
       "not learn that, and {} committed the same statements at index {}.",
-      remedy, request_name(*first), first->committed_at, request_name(*second),
+      remedy, request_name(first), first.committed_at, request_name(*second),
       second->committed_at));
-  advice.requests.insert({first->id, second->id});
   return true;
+}
+
+bool advise_on_duplicates(const Journal& journal, Advice& advice) {
+  const std::vector<const RequestRecord*> unconfirmed = find_unconfirmed(journal);
+  return std::ranges::any_of(unconfirmed | std::views::reverse, [&](const RequestRecord* first) {
+    return advise_on_duplicate(journal, *first, advice);
+  });
 }
 
 bool advise_on_reused_key(const Journal& journal, Advice& advice) {
@@ -75,27 +111,38 @@ bool advise_on_reused_key(const Journal& journal, Advice& advice) {
   return false;
 }
 
-// The first write that committed after `first`, if it differs from it only in its values and key.
+// The client's first write that committed after `first`, if it differs from it only in its values
+// and key.
 const RequestRecord* changed_retry(const Journal& journal, const RequestRecord& first) {
-  const auto next = std::ranges::find_if(journal, [&first](const RequestRecord& request) {
-    return request.id > first.id && request.committed_at > 0;
-  });
-  const bool is_alike =
-      next != journal.end() && is_retry_of(first, *next) && next->shape == first.shape;
-  return is_alike ? &*next : nullptr;
+  const RequestRecord* const next = find_retry(
+      journal, first, [](const RequestRecord& request) { return request.committed_at > 0; });
+  return next != nullptr && next->shape == first.shape ? next : nullptr;
+}
+
+void advise_on_abandoned_key(const Journal& journal, const RequestRecord& first, Advice& advice) {
+  const RequestRecord& last = last_attempt(journal, first);
+  advice.sentences.push_back(fmt::format(
+      "A client gave up on a commit, so the application saw an unknown outcome, such as "
+      "OutcomeUnknownError or a timeout. The cluster committed {} at index {}, and the last "
+      "attempt "
+      "with its key was {}. Check whether the write took effect before you repeat it or report a "
+      "failure{}.",
+      request_name(first), first.committed_at, request_name(last),
+      last.has_fault(AppFaultKind::stall_retry)
+          ? ". If the test is not meant to handle this, give the client a timeout above "
+            "--retry-limit, or pass --retry-limit 0"
+          : ", or let the client retry for longer"));
+  advice.requests.insert(last.id);
 }
 
 void advise_on_unknown_outcome(const Journal& journal, Advice& advice) {
-  std::set<std::uint64_t> confirmed;  // Fingerprints of later writes that succeeded.
-  std::set<std::string_view> confirmed_keys;
-  for (const RequestRecord& request : journal | std::views::reverse) {
-    if (request.outcome == check::Outcome::ok) confirmed.insert(request.fingerprint);
-    if (request.outcome == check::Outcome::ok && !request.key.empty())
-      confirmed_keys.insert(request.key);
-    if (!committed_unseen(request) || confirmed.contains(request.fingerprint) ||
-        confirmed_keys.contains(request.key))
-      continue;
+  const std::vector<const RequestRecord*> unconfirmed = find_unconfirmed(journal);
+  for (const RequestRecord* const each : unconfirmed | std::views::reverse) {
+    const RequestRecord& request = *each;
+    const bool gave_up = gave_up_with_key(journal, request);
+    if (!gave_up && unchanged_retry(journal, request) != nullptr) continue;
     advice.requests.insert(request.id);
+    if (gave_up) return advise_on_abandoned_key(journal, request, advice);
     if (const RequestRecord* const retry = changed_retry(journal, request)) {
       advice.sentences.push_back(fmt::format(
           "This write may have been applied twice; build it once, and resend it unchanged with one "
@@ -214,13 +261,47 @@ void advise_on_giving_up(const Journal& journal, Advice& advice) {
   advice.requests.insert(failed.id);
 }
 
+void advise_on_repetition(const Journal& journal, Advice& advice) {
+  const std::vector<Repeated> repeated = find_repeated(journal);
+  if (repeated.empty()) return;
+  const Repeated& shown = repeated.front();
+  advice.sentences.push_back(check::printable(fmt::format(
+      "{} failed and ran again. If the application's code ran again too, so did its effects "
+      "outside "
+      "the database, such as a payment or an email; move them after the commit, or make them "
+      "idempotent. {} began with {} in {}, {} in {}, and began again in {}.",
+      repeated.size() == 1 ? "A transaction" : fmt::format("{} transactions", repeated.size()),
+      repeated.size() == 1 ? "It" : "The first", shown.first->sql, request_name(*shown.first),
+      shown.failed->is_conflict ? "conflicted with another" : "was lost",
+      request_name(*shown.failed), request_name(*shown.again))));
+  advice.requests.insert({shown.first->id, shown.failed->id, shown.again->id});
+}
+
+void advise_on_stall(const Journal& journal, Advice& advice) {
+  for (const RequestRecord& request : journal) {
+    if (!request.has_fault(AppFaultKind::stall_retry)) continue;
+    advice.sentences.push_back(fmt::format(
+        "A client waited for {} for --retry-limit of real time, which a deadline or lease on the "
+        "application's clock may not allow. If the test is not meant to handle a slow commit, pass "
+        "--retry-limit 0.",
+        request_name(request)));
+    advice.requests.insert(request.id);
+    return;
+  }
+}
+
 }  // namespace
+
+void add_possible_causes(const Journal& journal, Advice& advice) {
+  advise_on_repetition(journal, advice);
+  advise_on_stall(journal, advice);
+}
 
 Advice advise(const Journal& journal, Symptom symptom) {
   Advice advice;
   const bool reuses_key = advise_on_reused_key(journal, advice);
   const bool was_killed = advise_on_restart(journal, advice);
-  if (!advise_on_late_request(journal, advice) && !advise_on_duplicate(journal, advice) &&
+  if (!advise_on_late_request(journal, advice) && !advise_on_duplicates(journal, advice) &&
       !reuses_key && !was_killed)
     advise_on_unknown_outcome(journal, advice);
   advise_on_pause(journal, advice);

@@ -20,5 +20,7 @@ struct Advice {
 };
 
 Advice advise(const Journal& journal, Symptom symptom);
+// Adds what a correct application also meets, and is worth saying only if no mistake was found.
+void add_possible_causes(const Journal& journal, Advice& advice);
 
 }  // namespace lockstep::sim

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "sim/app/advice.h"
 #include "sim/app/clients/race.h"
+#include "sim/app/clients/unretried.h"
 #include "sim/check/history/printable.h"
 #include "sim/run/explain/client_errors.h"
 #include "sim/run/report.h"
@@ -27,8 +28,8 @@ constexpr std::size_t kAppErrorLinesMax = 3;
 constexpr std::size_t kLabelledLinesMax = 8;
 constexpr std::size_t kOutputLineBytesMax = 200;
 
-// The named requests, then those with faults or late responses, then the newest, as far as there is
-// room.
+// The named requests, then those with faults or late responses, then those that failed, then the
+// newest, as far as there is room.
 std::vector<std::string> relevant_requests(const Journal& journal, std::set<std::uint64_t> ids) {
   const auto add = [&](std::size_t limit, const auto& is_wanted) {
     for (const RequestRecord& request : journal | std::views::reverse)
@@ -36,6 +37,10 @@ std::vector<std::string> relevant_requests(const Journal& journal, std::set<std:
   };
   add(kRequestLinesMax - 2,
       [](const RequestRecord& request) { return request.fault || request.late_turn > 0; });
+  add(kRequestLinesMax - 2, [](const RequestRecord& request) {
+    return request.place && (request.is_conflict ||
+                             request.outcome.value_or(check::Outcome::ok) != check::Outcome::ok);
+  });
   add(ids.empty() ? kRequestLinesMax : std::min(ids.size() + 2, kRequestLinesMax),
       [](const RequestRecord& /*request*/) { return true; });
   std::vector<std::string> lines;
@@ -54,6 +59,20 @@ void add_labelled(std::string_view label, std::string_view text, std::vector<std
     lines.push_back(fmt::format("{:8}{}", count == 0 ? label : "", text.substr(0, end)));
     text.remove_prefix(std::min(text.size(), end + 1));
   }
+}
+
+// Drops the terminal's sequences for colours and styles (SGR). Any other is left to be escaped.
+std::string without_colours(std::string_view text) {
+  constexpr std::string_view kStart = "\x1b[";
+  std::string plain;
+  for (std::size_t at = 0; (at = text.find(kStart)) != std::string_view::npos;) {
+    const std::size_t end =
+        std::min(text.size(), text.find_first_not_of("0123456789;:", at + kStart.size()));
+    const bool is_colour = text.substr(end).starts_with('m');
+    plain += text.substr(0, is_colour ? at : end);
+    text.remove_prefix(is_colour ? end + 1 : end);
+  }
+  return plain.append(text);
 }
 
 void add_output(std::string_view output, std::vector<std::string>& lines) {
@@ -131,6 +150,7 @@ void explain_requests(Session& session, const Journal& journal, AppRun& run) {
     advice.requests.insert(duplicate->request);
   }
   add_races(journal, find_races(journal, session.commits().history().comparison()), advice, run);
+  if (advice.sentences.empty()) add_possible_causes(journal, advice);
   // Without other advice, the two columns say more than the list of requests.
   if (run.race_lines.empty() || advice.sentences.size() > 1)
     run.request_lines = relevant_requests(journal, advice.requests);
@@ -164,7 +184,7 @@ void add_timing(const ScheduleSummary& schedule, std::vector<std::string>& lines
 
 std::string test_text(const NamedTest& test) {
   if (!test.has_failed) return test.name + " had not ended";
-  return test.name + (test.error.empty() ? " failed" : " failed: " + test.error);
+  return test.name + (test.error.empty() ? " failed" : " failed: " + without_colours(test.error));
 }
 
 }  // namespace
@@ -177,6 +197,7 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
              .has_all_faults = session.injected().size() < kSessionFaultsMax,
              .fault_count = session.fault_count(),
              .unused_faults = unused_faults(session),
+             .has_abandoned_key = has_abandoned_key(session.journal()),
              .requests = session.requests(),
              .virtual_time = session.world().now().time_since_epoch(),
              .events = session.world().queue().events_run()};
@@ -254,7 +275,7 @@ std::string app_report(const AppRun& run, const ShrinkNotes& notes, std::string_
     lines.push_back(fmt::format("requests ({} of {}):", run.request_lines.size(), run.requests));
   lines.insert(lines.end(), run.request_lines.begin(), run.request_lines.end());
   lines.insert(lines.end(), run.error_lines.begin(), run.error_lines.end());
-  add_output(run.output, lines);
+  add_output(without_colours(run.output), lines);
   if (!replay.empty()) lines.push_back("replay: " + check::printable(replay));
   return fmt::format("{}\n", fmt::join(lines, "\n"));
 }

@@ -142,7 +142,8 @@ Result<std::string> follow_tests(Session& session, std::string_view command,
 
 Result<std::string> run_control_command(Session& session, std::string_view command,
                                         const api::QueryValues& query) {
-  if (const auto kind = app_fault_kind(command); command == "kill" || (kind && !is_opt_in(*kind)))
+  const auto kind = app_fault_kind(command);
+  if (command == "kill" || (kind && !is_opt_in(*kind) && kind != AppFaultKind::stall_retry))
     return inject_on_demand(session, current_fault_name(command), query);
   if (command == "test" || command == "begin-suite" || command == "end-suite")
     return follow_tests(session, command, query);

@@ -44,6 +44,8 @@ struct SessionOptions {
   std::uint64_t seed = 1;
   std::vector<std::string> addresses = {};  // The "host:port" of each node.
   FaultChoice faults = {};
+  // The real time for which stall_retry holds a response. With zero, no seed draws that fault.
+  Duration retry_limit = seconds(3);
   std::vector<SqlInvariant> invariants = {};
   bool foreign_keys = false;
   FeatureOptions features = {};
@@ -165,6 +167,8 @@ class Session {
   void abandon_transaction();
   // The request's own fault, unless the promise of four attempts or a bound forbids it.
   std::optional<AppFault> fault_for(const RequestRecord& record);
+  // The two faults that make a driver give up on a commit: a lost response, then stall_retry.
+  std::optional<AppFault> fault_for_commit(const RequestRecord& record);
   // The request was given its fault before another client's failure spent the retry budget.
   [[nodiscard]] bool is_fault_outdated(const RequestRecord& record) const;
   void begin_fault(RequestRecord& record);
@@ -201,6 +205,8 @@ class Session {
   bool has_several_clients_ = false;
   unsigned drawn_delays_ = 0;
   unsigned aimed_pauses_ = 0;
+  unsigned aimed_losses_ = 0;
+  bool has_stalled_retry_ = false;
   std::deque<LateRequest> late_;
   RetryBudget budget_;
   Streams streams_;

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "sim/app/clients/unretried.h"
 #include "sim/app/session.h"
+#include "sim/workload/sql_text.h"
 
 namespace lockstep::sim {
 namespace {
@@ -20,16 +22,20 @@ constexpr std::uint64_t kOvertakenByMax = 3;
 constexpr std::size_t kLateRequestsMax = 16;
 constexpr unsigned kHalvingsMax = 32;
 constexpr unsigned kAimedPausesMax = 3;       // In one run.
+constexpr unsigned kAimedLossesMax = 3;       // In one run.
 constexpr std::uint64_t kOrderOnlySeeds = 2;  // One in so many.
 
 // Empty for a fault that acts on a node at once.
-std::string effect_on_request(const AppFault& fault) {
+std::string effect_on_request(const AppFault& fault, Duration retry_limit) {
   using enum AppFaultKind;
   switch (fault.kind) {
     case lose_request:
       return "the request is lost";
     case lose_response:
       return "the request is executed, but its response is lost";
+    case stall_retry:
+      return "the request is executed, and its connection is reset after " +
+             to_string(retry_limit) + " of real time";
     case kill_in_request:
       return "the leader is killed if this request writes";
     case delay_request:
@@ -45,6 +51,15 @@ std::string effect_on_request(const AppFault& fault) {
     default:
       return "";
   }
+}
+
+// Lockstep's drivers send such a request again with its key until their time limit, which hides any
+// short fault. Changes of the schema are left out, because they usually belong to a test's setup.
+bool is_commit_of_driver(const RequestRecord& request) {
+  if (!request.is_hrana || request.key.empty() || request.access.rolls_back) return false;
+  const std::string keyword = first_keyword(request.sql);
+  return keyword != "CREATE" && keyword != "ALTER" && keyword != "DROP" &&
+         (request.access.leaves_transaction == false || !request.access.writes.empty());
 }
 
 }  // namespace
@@ -90,12 +105,28 @@ void Session::keep_fault(std::string_view name, std::string effect) {
   if (options_.on_demanded) options_.on_demanded(demanded_.back());
 }
 
+std::optional<AppFault> Session::fault_for_commit(const RequestRecord& record) {
+  if (has_stalled_retry_ || options_.retry_limit == Duration::zero() || budget_.is_spent() ||
+      !options_.faults.stalls_retry(options_.seed) || !is_commit_of_driver(record))
+    return std::nullopt;
+  if (repeats_unseen_commit(journal_, record)) {
+    has_stalled_retry_ = true;
+    return AppFault{.kind = AppFaultKind::stall_retry, .place = place_};
+  }
+  if (aimed_losses_ == kAimedLossesMax) return std::nullopt;
+  const auto loss = FaultChoice::aimed_loss(options_.seed, place_);
+  aimed_losses_ += loss ? 1 : 0;
+  return loss;
+}
+
 std::optional<AppFault> Session::fault_for(const RequestRecord& record) {
   const FaultChoice& choice = options_.faults;
   const ClientId client = record.turn > 0 ? record.client : 0;
   for (const ClientFault& each : choice.of_clients)
     if (each.client == client && each.fault.place == record.own_place) return each.fault;
   has_several_clients_ = has_several_clients_ || client > 1;
+  if (std::ranges::count(choice.listed, place_, &AppFault::place) == 0)
+    if (const auto aimed = fault_for_commit(record)) return aimed;
   auto fault = choice.at(options_.seed, place_);
   if (!fault && record.invites_pause && aimed_pauses_ < kAimedPausesMax) {
     fault = choice.aimed_pause(options_.seed, place_);
@@ -130,7 +161,7 @@ void Session::begin_fault(RequestRecord& record) {
     return;
   const auto fault = fault_for(record);
   if (!fault) return;
-  Result<std::string> effect = effect_on_request(*fault);
+  Result<std::string> effect = effect_on_request(*fault, options_.retry_limit);
   if (effect->empty()) effect = inject(fault->kind, fault->length);
   if (!effect) return;
   note_fault(record, *fault, std::move(*effect));

@@ -33,15 +33,15 @@ constexpr std::uint64_t kStartTimeMax = 32'503'680'000;  // The year 3000.
 // A sweep counts beyond its last seed.
 constexpr std::uint64_t kSeedMax = INT64_MAX;
 
-constexpr auto kValueFlags =
-    std::to_array<std::string_view>({"--seed", "--nodes", "--port", "--faults", "--invariant",
-                                     "--invariants", "--clock", "--start-time", "--delay-limit"});
+constexpr auto kValueFlags = std::to_array<std::string_view>(
+    {"--seed", "--nodes", "--port", "--faults", "--invariant", "--invariants", "--clock",
+     "--start-time", "--delay-limit", "--retry-limit"});
 constexpr auto kTestValueFlags = std::to_array<std::string_view>(
     {"--seeds", "--jobs", "--timeout", "--shrink-limit", "--junit", "--report", "--order",
      "--check", "--sleep-limit", "--pause-limit"});
 constexpr auto kReplayedFlags = std::to_array<std::string_view>(
     {"--nodes", "--port", "--invariant", "--invariants", "--clock", "--start-time", "--timeout",
-     "--delay-limit", "--check", "--sleep-limit", "--pause-limit"});
+     "--delay-limit", "--retry-limit", "--check", "--sleep-limit", "--pause-limit"});
 
 template <class Number>
 Status read_number(std::string_view text, std::uint64_t min, std::uint64_t max, Number& number) {
@@ -135,6 +135,7 @@ Status set_app_flag(std::string_view name, std::string& value, AppOptions& optio
   if (name == "--timeout") return read_duration(value, milliseconds(1), longest, options.timeout);
   if (name == "--shrink-limit") return read_duration(value, {}, longest, options.shrink_limit);
   for (const auto& [flag, limit] : {std::pair("--delay-limit", &options.delay_limit),
+                                    {"--retry-limit", &options.session.retry_limit},
                                     {"--sleep-limit", &options.sleep_limit},
                                     {"--pause-limit", &options.pause_limit}})
     if (name == flag) return read_duration(value, {}, kAppFaultLengthMax, *limit);
@@ -216,9 +217,11 @@ void print_request(const RequestRecord& request, bool shows_client) {
 constexpr std::string_view kClusterFlagsHelp =
     R"(  --faults LIST          all (default), none, or a list of these, from which the seed draws:
                          lose_response, lose_request, kill_in_request, kill_leader, kill_follower,
-                         partition, stale_read; lose_response@7 is that fault at request 7.
-                         These must be named, as in all,pause_client: delay_request,
+                         partition, stale_read, stall_retry; lose_response@7 is that fault at
+                         request 7. These must be named, as in all,pause_client: delay_request,
                          delay_response, pause_client, kill_app_before, kill_app_after
+  --retry-limit TIME     stall_retry holds the retry of a commit for this much real time, so that a
+                         client with a shorter timeout gives up (default 3s); 0 turns it off
   --delay-limit TIME     reset a delayed request's connection if its client has not timed out
                          after this much real time (default 1s)
   --invariant SQL        a query that must return no rows after every commit; may be repeated

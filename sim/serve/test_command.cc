@@ -14,7 +14,9 @@
 #include <optional>
 #include <set>
 #include <utility>
+#include <vector>
 
+#include "base/duration.h"
 #include "sim/app/app_report.h"
 #include "sim/app/fault_shrinker.h"
 #include "sim/check/history/printable.h"
@@ -39,8 +41,11 @@ constexpr std::string_view kNoVerdict = "no verdict";
 
 // In a worker's warnings, this key has the divergence of a replay. The others are of faults.
 constexpr std::size_t kDivergenceWarning = SIZE_MAX;
-// This key only says that the seed's run had concurrent clients.
+// These keys only say that the seed's run had concurrent clients, that it had stall_retry, and that
+// a client gave up on a commit.
 constexpr std::size_t kConcurrentMark = SIZE_MAX - 1;
+constexpr std::size_t kStalledMark = SIZE_MAX - 2;
+constexpr std::size_t kGaveUpMark = SIZE_MAX - 3;
 constexpr std::string_view kNoOverlapWarning =
     "no two clients ever had requests at the same time, so no race was tested. If the command has "
     "concurrent clients, look for a lock or a pool of one connection that serializes them, or "
@@ -116,8 +121,8 @@ class TestCommand {
     TRY(error_);
     if (const auto diverged = results_.totals.warnings.extract(kDivergenceWarning))
       fmt::print(stderr, "lockstep-sim: warning: {}: {}\n", kDivergedHeading, diverged.mapped());
-    if (lacks_overlap() && !options_.json)
-      fmt::print(stderr, "lockstep-sim: warning: {}\n", kNoOverlapWarning);
+    for (const std::string& gap : gaps())
+      if (!options_.json) fmt::print(stderr, "lockstep-sim: warning: {}\n", gap);
     print_warnings(kUnusedFaultsHeading, results_.totals.warnings);
     if (!results_.failed.empty())
       TRY(explain_lowest_failure());
@@ -154,6 +159,9 @@ class TestCommand {
     if (!run->schedule.divergence.empty())
       report.warnings[kDivergenceWarning] = run->schedule.divergence;
     if (run->schedule.clients > 1) report.warnings[kConcurrentMark] = "concurrent";
+    if (std::ranges::count(run->faults, AppFaultKind::stall_retry, &AppFault::kind) > 0)
+      report.warnings[kStalledMark] = "stalled";
+    if (run->has_abandoned_key) report.warnings[kGaveUpMark] = "gave up";
     if (!run->violation) return report;
     const Recording recording = recording_of(*run);
     report.diagnosis =
@@ -163,9 +171,21 @@ class TestCommand {
     return report;
   }
 
-  [[nodiscard]] bool lacks_overlap() const {
-    return !sweep_.single && results_.ok() && concurrent_seeds_ == 0 &&
-           options_.order.kind == OrderChoice::Kind::seed;
+  // What a passing sweep of several seeds has not tested.
+  [[nodiscard]] std::vector<std::string> gaps() const {
+    std::vector<std::string> all;
+    if (sweep_.single || !results_.ok()) return all;
+    if (concurrent_seeds_ == 0 && options_.order.kind == OrderChoice::Kind::seed)
+      all.emplace_back(kNoOverlapWarning);
+    if (stalled_seeds_ > 0 && gave_up_seeds_ == 0)
+      all.push_back(fmt::format(
+          "no client ever gave up on a commit, so the application's handling of an unknown outcome "
+          "was not tested. The clients kept retrying after a stall of {} in {}. Give them a "
+          "shorter "
+          "timeout in the test, or raise --retry-limit above their timeout, which is 30s by "
+          "default",
+          to_string(options_.session.retry_limit), counted(stalled_seeds_, "seed")));
+    return all;
   }
 
   // Prints `text` if nothing has shown progress for kProgressInterval.
@@ -183,7 +203,12 @@ class TestCommand {
       return false;
     }
     results_.totals.add(report);
-    concurrent_seeds_ += results_.totals.warnings.erase(kConcurrentMark);
+    for (const auto& [mark, seeds] : {std::pair(kConcurrentMark, &concurrent_seeds_),
+                                      {kStalledMark, &stalled_seeds_},
+                                      {kGaveUpMark, &gave_up_seeds_}}) {
+      *seeds += report.warnings.count(mark);
+      results_.totals.warnings.erase(mark);
+    }
     if (report.seed != options_.last_seed)
       show_progress(fmt::format("{} of {} seeds done, {} failed", results_.totals.seeds,
                                 options_.last_seed - options_.first_seed + 1,
@@ -336,7 +361,7 @@ class TestCommand {
     boost::json::object document = boost::json::parse(results_json(results_, sweep_)).as_object();
     document["requests"] = requests();
     document["concurrent_seeds"] = concurrent_seeds_;
-    if (lacks_overlap()) document["warnings"].as_array().emplace_back(kNoOverlapWarning);
+    for (const std::string& gap : gaps()) document["warnings"].as_array().emplace_back(gap);
     for (boost::json::value& failure : document["failures"].as_array())
       if (const auto test = tests_.find(failure.at("seed").to_number<std::uint64_t>());
           test != tests_.end())
@@ -366,6 +391,8 @@ class TestCommand {
   bool has_trials_ = false;         // Shrinking has run the command.
   bool has_reached_limit_ = false;  // It ended at --shrink-limit.
   std::uint64_t concurrent_seeds_ = 0;
+  std::uint64_t stalled_seeds_ = 0;
+  std::uint64_t gave_up_seeds_ = 0;
   const WallClock::time_point began_ = WallClock::now();
   WallClock::time_point progress_at_ = began_;
 };

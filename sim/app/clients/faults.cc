@@ -15,8 +15,8 @@ namespace lockstep::sim {
 namespace {
 
 constexpr auto kAppFaultNames = std::to_array<std::string_view>(
-    {"lose_response", "lose_request", "kill_in_request", "kill_leader", "kill_follower",
-     "partition", "stale_read", "delay_request", "delay_response", "pause_client",
+    {"lose_response", "lose_request", "stall_retry", "kill_in_request", "kill_leader",
+     "kill_follower", "partition", "stale_read", "delay_request", "delay_response", "pause_client",
      "kill_app_before", "kill_app_after"});
 // A seed gives a fault to one request in so many.
 constexpr auto kFaultIntervals = std::to_array<std::uint64_t>({4, 10, 25});
@@ -25,6 +25,11 @@ constexpr auto kPauseLengths = std::to_array<std::int64_t>({2, 12, 35, 70});
 
 // A seed aims a pause at one in so many of the requests that invite one.
 constexpr auto kAimedPauseIntervals = std::to_array<std::uint64_t>({2, 3, 10});
+
+// A stall costs real time, so only the last of every so many seeds has one.
+constexpr std::uint64_t kStallingSeeds = 4;
+// Such a seed loses the response to one in so many commits, until it has stalled a retry.
+constexpr auto kAimedLossIntervals = std::to_array<std::uint64_t>({3, 8, 30});
 
 Duration draw_pause(Rng& rng) {
   return seconds(kPauseLengths.at(rng.below(kPauseLengths.size())));
@@ -109,7 +114,8 @@ bool drops_request(AppFaultKind kind) {
 
 bool drops_response(AppFaultKind kind) {
   using enum AppFaultKind;
-  return kind == lose_response || kind == delay_response || kind == kill_app_after;
+  return kind == lose_response || kind == stall_retry || kind == delay_response ||
+         kind == kill_app_after;
 }
 
 bool is_delay(AppFaultKind kind) {
@@ -143,13 +149,14 @@ std::string faults_text(const std::vector<AppFault>& faults) {
 std::optional<AppFault> FaultChoice::at(std::uint64_t seed, RequestPlace place) const {
   if (const auto found = std::ranges::find(listed, place, &AppFault::place); found != listed.end())
     return *found;
-  if (kinds.empty()) return std::nullopt;
+  std::vector<AppFaultKind> drawn = kinds;
+  std::erase(drawn, AppFaultKind::stall_retry);
+  if (drawn.empty()) return std::nullopt;
   const Rng of_seed = Rng(seed).derive("application faults");
   std::uint64_t interval =
       kFaultIntervals.at(of_seed.derive("interval").below(kFaultIntervals.size()));
   // Faults that were asked for by name would be rare among the rest, so half the seeds have no
   // others.
-  std::vector<AppFaultKind> drawn = kinds;
   if (std::ranges::any_of(kinds, is_opt_in) && of_seed.derive("focus").chance(1, 2)) {
     std::erase_if(drawn, [](AppFaultKind kind) { return !is_opt_in(kind); });
     interval = kFaultIntervals.front();
@@ -170,6 +177,20 @@ std::optional<AppFault> FaultChoice::aimed_pause(std::uint64_t seed, RequestPlac
   Rng rng = of_seed.derive("step", place.step).derive("attempt", place.attempt);
   if (!rng.chance(1, interval)) return std::nullopt;
   return AppFault{.kind = AppFaultKind::pause_client, .place = place, .length = draw_pause(rng)};
+}
+
+bool FaultChoice::stalls_retry(std::uint64_t seed) const {
+  const auto named = std::ranges::count(kinds, AppFaultKind::stall_retry);
+  return named > 0 && (named == std::ssize(kinds) || (seed + 1) % kStallingSeeds == 0);
+}
+
+std::optional<AppFault> FaultChoice::aimed_loss(std::uint64_t seed, RequestPlace place) {
+  const Rng of_seed = Rng(seed).derive("aimed losses");
+  const std::uint64_t interval =
+      kAimedLossIntervals.at(of_seed.derive("interval").below(kAimedLossIntervals.size()));
+  Rng rng = of_seed.derive("step", place.step).derive("attempt", place.attempt);
+  if (!rng.chance(1, interval)) return std::nullopt;
+  return AppFault{.kind = AppFaultKind::lose_response, .place = place};
 }
 
 Result<FaultChoice> parse_faults(std::string_view text) {

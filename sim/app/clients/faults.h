@@ -18,6 +18,7 @@ namespace lockstep::sim {
 enum class AppFaultKind : std::uint8_t {
   lose_response,    // The request is executed, and its connection is reset.
   lose_request,     // The connection is reset before the node sees the request.
+  stall_retry,      // The request is executed, and its connection is reset after --retry-limit.
   kill_in_request,  // The leader is killed while it handles the request.
   kill_leader,
   kill_follower,
@@ -82,6 +83,10 @@ struct FaultChoice {
   [[nodiscard]] std::optional<AppFault> at(std::uint64_t seed, RequestPlace place) const;
   // A further draw, of pause_client only, for a request after which a pause could matter.
   [[nodiscard]] std::optional<AppFault> aimed_pause(std::uint64_t seed, RequestPlace place) const;
+  // Whether this seed gives stall_retry to the retry of a commit. at() never draws that fault.
+  [[nodiscard]] bool stalls_retry(std::uint64_t seed) const;
+  // A further draw, of lose_response only, for a commit whose retry is to be stalled.
+  [[nodiscard]] static std::optional<AppFault> aimed_loss(std::uint64_t seed, RequestPlace place);
 };
 // Reads the value of --faults: "none", or a list of "all", kinds, and faults with their places.
 Result<FaultChoice> parse_faults(std::string_view text);

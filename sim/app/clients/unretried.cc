@@ -1,5 +1,7 @@
 #include "sim/app/clients/unretried.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <map>
 #include <ranges>
@@ -9,8 +11,16 @@
 namespace lockstep::sim {
 namespace {
 
+// A retry follows its first attempt within this many requests.
+constexpr std::ptrdiff_t kAttemptsApartMax = 200;
+
+bool committed_unseen(const RequestRecord& request) {
+  return request.committed_at > 0 && request.outcome == check::Outcome::info;
+}
+
 // An interactive transaction, or a request outside of one.
 struct Work : Unretried {
+  const RequestRecord* first_failed = nullptr;
   bool has_result = false;  // A statement succeeded.
   bool has_written = false;
   bool is_done = false;  // It committed, or had a result outside a transaction.
@@ -25,6 +35,7 @@ struct Work : Unretried {
         is_transaction && ends && has_result && !has_written && failed == nullptr;
     if (!is_harmless && (request.outcome != check::Outcome::ok || request.is_conflict)) {
       failed = &request;
+      if (first_failed == nullptr) first_failed = failed;
       return;
     }
     has_result = has_result || request.access.work_count > 0;
@@ -67,6 +78,46 @@ std::optional<Unretried> find_unretried(const Journal& journal) {
     begun.insert(shape);
   }
   return std::nullopt;
+}
+
+std::vector<Repeated> find_repeated(const Journal& journal) {
+  std::vector<Repeated> repeated;
+  std::map<ClientId, Work> previous;
+  for (const auto& [id, work] : work_in(journal)) {
+    if (work.first == nullptr) continue;
+    Work& before = previous[work.first->client];
+    if (before.is_transaction && before.has_result && before.failed != nullptr && !before.is_done &&
+        before.first->access.work_shape == work.first->access.work_shape)
+      repeated.push_back(
+          {.first = before.first, .failed = before.first_failed, .again = work.first});
+    before = work;
+  }
+  return repeated;
+}
+
+std::vector<const RequestRecord*> find_unconfirmed(const Journal& journal) {
+  std::vector<const RequestRecord*> unconfirmed;
+  std::set<std::string_view> confirmed_keys;
+  for (const RequestRecord& request : journal | std::views::reverse) {
+    if (request.outcome == check::Outcome::ok && request.committed_at == 0 && !request.key.empty())
+      confirmed_keys.insert(request.key);
+    if (committed_unseen(request) && !confirmed_keys.contains(request.key))
+      unconfirmed.push_back(&request);
+  }
+  std::ranges::reverse(unconfirmed);
+  return unconfirmed;
+}
+
+bool repeats_unseen_commit(const Journal& journal, const RequestRecord& request) {
+  return std::ranges::any_of(journal | std::views::reverse | std::views::take(kAttemptsApartMax),
+                             [&request](const RequestRecord& earlier) {
+                               return earlier.key == request.key && committed_unseen(earlier);
+                             });
+}
+
+bool has_abandoned_key(const Journal& journal) {
+  return std::ranges::any_of(find_unconfirmed(journal),
+                             [](const RequestRecord* request) { return !request->key.empty(); });
 }
 
 }  // namespace lockstep::sim

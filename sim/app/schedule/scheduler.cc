@@ -14,12 +14,22 @@ namespace {
 // In real time. A request that is held for longer goes next, so that its client does not time out.
 constexpr Duration kHoldLimit = seconds(1);
 constexpr Duration kLivenessCheckAfter = milliseconds(500);
+// A client that has been silent for this long is not the sender of the request that follows a
+// delay.
+constexpr Duration kSilentAfter = milliseconds(50);
 // In one run. Further pauses take only virtual time.
 constexpr std::size_t kRealPausesMax = 2;
 
 Strategy strategy_for(std::uint64_t seed, OrderChoice::Kind kind) {
   return kind == OrderChoice::Kind::seed ? Strategy(seed)
                                          : Strategy(seed, Strategy::Method::serial);
+}
+
+// The real time for which a fault keeps the client waiting before its connection is reset.
+Duration delay_of(const RequestRecord& request, const ScheduleOptions& options,
+                  const Session& session) {
+  if (request.has_fault(AppFaultKind::stall_retry)) return session.options().retry_limit;
+  return request.fault && is_delay(request.fault->kind) ? options.delay_limit : Duration::zero();
 }
 
 }  // namespace
@@ -92,6 +102,7 @@ void Scheduler::give_up(Ticket ticket, Duration real_now) {
     has_timed_out_ = true;
   }
   if (entry->second.state != State::delayed) return;
+  if (real_now - last_work_ > kSilentAfter) names_.stop_expecting();
   names_.end_timeout(entry->second.record.client);
   reply_and_erase(entry);
 }
@@ -112,7 +123,8 @@ void Scheduler::disconnect(Ticket ticket) {
 void Scheduler::expire_delays(Duration real_now) {
   for (auto next = entries_.begin(); next != entries_.end();) {
     const auto& [ticket, entry] = *next++;
-    if (entry.state == State::delayed && real_now - entry.since >= options_.delay_limit)
+    if (entry.state == State::delayed &&
+        real_now - entry.since >= delay_of(entry.record, options_, session_))
       give_up(ticket, real_now);
   }
 }
@@ -400,8 +412,7 @@ bool Scheduler::release_one(Duration real_now) {
   if (!record.access.writes.empty()) has_changed_rows_[record.client] = record.changes_rows;
   if (record.fault && kills_application(record.fault->kind)) {
     wants_kill_ = true;
-  } else if (record.fault && is_delay(record.fault->kind) &&
-             options_.delay_limit > Duration::zero()) {
+  } else if (delay_of(record, options_, session_) > Duration::zero()) {
     names_.begin_timeout(record.client);
     entry->second.state = State::delayed;
     entry->second.since = real_now;
@@ -419,6 +430,7 @@ bool Scheduler::release_one(Duration real_now) {
 
 void Scheduler::act(Duration real_now, Duration paced) {
   if (wants_kill_) return;
+  if (entries_.size() > count(State::delayed)) last_work_ = real_now;
   if (!is_ordering_) {
     if (session_.has_open_requests() && !session_.options().follows_real_time)
       session_.step(session_.waits_for_client() ? paced : kTimeSlice);

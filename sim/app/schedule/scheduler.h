@@ -157,7 +157,8 @@ class Scheduler {
   Strategy strategy_;
   Entries entries_;  // One for each connection at most.
   Ticket last_ticket_ = 0;
-  Ticket newest_ = 0;  // The last one that was submitted.
+  Ticket newest_ = 0;     // The last one that was submitted.
+  Duration last_work_{};  // The real time at which a request that is not delayed was last handled.
   TimePoint newest_sent_{};
   Duration hold_limit_;
   Duration sleep_limit_;
