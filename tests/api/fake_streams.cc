@@ -26,6 +26,7 @@ Streams& Node::streams() {
   } storage;
   return storage.streams;
 }
+void Node::set_stopping() {}
 bool Streams::can_own() const {
   std::abort();
 }
