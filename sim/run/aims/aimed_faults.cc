@@ -60,7 +60,7 @@ void AimedFaults::arm(Armed armed) {
   if (armed.aim.moment == Trigger::message && armed.from < armed.until)
     for (const TimePoint time : {armed.from, armed.until})
       world_.queue().at(time, [this] { watch_messages(); });
-  armed_.push_back(std::move(armed));
+  armed_.push_back(armed);
 }
 
 // Decoding every message is expensive, so it is done only for an aim or a recording.
