@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -125,6 +126,8 @@ Contents SqliteFile::contents(Fidelity fidelity, const std::vector<std::string>&
     const std::string& sql = object[3];
     const std::string& kind = object[4];
     if (!tables.empty() && std::ranges::count(tables, object[2]) == 0) continue;
+    // A dump computes the statistics again, so their rows may differ.
+    if (is_dump && name == "sqlite_stat1") all["statistics"] = "present";
     if (is_dump && (kind == "shadow" || name.starts_with("sqlite_"))) continue;
     if (name == "sqlite_sequence") continue;  // VACUUM drops it if no table needs it.
     if (!name.starts_with("sqlite_")) all[object[0] + ' ' + name] = sql;
@@ -135,9 +138,14 @@ Contents SqliteFile::contents(Fidelity fidelity, const std::vector<std::string>&
       all["matches in " + name] =
           exact_rows(fmt::format("SELECT rowid FROM {0} WHERE {0} MATCH 'tea'", object[6]));
   }
-  for (const auto& counter : rows("SELECT name, seq FROM sqlite_sequence WHERE seq > 0"))
-    if (tables.empty() || std::ranges::count(tables, counter[0]) > 0)
-      all["AUTOINCREMENT counter of " + counter[0]] = counter[1];
+  // sqlite_sequence has no key. If a table has several rows, SQLite uses the first, so all count.
+  std::map<std::string, std::vector<std::string>> counters;
+  for (const auto& row : rows("SELECT name, quote(seq) FROM sqlite_sequence ORDER BY rowid"))
+    if (tables.empty() || std::ranges::count(tables, row[0]) > 0)
+      counters[row[0]].push_back(row[1]);
+  for (const auto& [table, values] : counters)
+    if (values.size() > 1 || values[0] != "0")  // A counter of 0 means the same as none.
+      all["AUTOINCREMENT counter of " + table] = fmt::format("{}", fmt::join(values, ", "));
   if (!tables.empty()) return all;
   for (const char* const number : {"user_version", "application_id"})
     all[number] = exact_rows(std::string("PRAGMA ") + number);
