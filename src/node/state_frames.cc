@@ -15,10 +15,10 @@ namespace {
 // an idle cluster would never come so far. So its leader goes there by entries that do nothing,
 // some at a time: the member asks again.
 void lengthen_log(const raft::Core& core, Proposer& proposer, LogIndex wanted) {
-  constexpr Tunable<std::uint64_t> kAtOnce{"log_padding_entries", 256};
+  constexpr std::uint64_t kAtOnce = 256;
   const LogIndex last = core.last_index();
   if (core.role() == raft::Role::leader && core.commit() >= last && wanted > last)
-    proposer.pad_log(std::min(wanted - last, kAtOnce()));
+    proposer.pad_log(std::min(wanted - last, kAtOnce));
 }
 
 }  // namespace

@@ -52,7 +52,6 @@
 {"entry_cache_unapplied_factor", 1, 4},
 {"log_full_disk_pause", milliseconds(20), milliseconds(500)},
 {"log_idle_sync_delay", milliseconds(20), seconds(1)},
-{"log_padding_entries", 1, 16},
 
 // Peer messages. A chunked transfer must time out before its receiver forgets it.
 {"address_book_strangers", 1, 4},
