@@ -230,6 +230,9 @@ void Application::on_results(const Driver::Request& request, const Reply& reply)
     job_.drafts = {rollback_draft()};
     rerun_.reset();
   }
+  // The next statement must not be told that the transaction had no effect.
+  if (error != nullptr && error->code == "OUTCOME_UNKNOWN" && stream_->is_failed() && often(70))
+    job_.drafts.push_front(shared_.generator.independent(often(50)));
   advance();
 }
 
@@ -343,7 +346,9 @@ void Application::send(Call call, Then then) {
   const bool commits = has_role(call, Role::commit) || has_role(call, Role::release);
   const bool can_hedge = !call.key.empty() && !call.baton.empty() && call.flaw == Flaw::none;
   World& world = shared_.world;
-  if (shared_.has_schema && often(!is_long ? 1 : call.key.empty() ? 10 : 40))
+  const bool is_fragile =
+      is_long && (!call.key.empty() || call.statements().front().role == Role::begin_immediate);
+  if (shared_.has_schema && often(is_fragile ? 40 : is_long ? 10 : 1))
     cancel_writes_soon(world, rng_);
   stream_->send(std::move(call), shared_.now());
   if (!can_hedge || !often(commits ? 45 : is_long ? 30 : 5))

@@ -167,6 +167,30 @@ void Driver::add_long_request(Job& job) {
     join(generator_.independent(true));
 }
 
+// The whole transaction goes into the request of its BEGIN.
+void Driver::add_joined_transaction(Job& job, const Draft& begin) {
+  Drafts drafts{begin};
+  for (std::uint64_t left = rng_.between(1, 3); left > 0; --left)
+    drafts.push_back(generator_.independent(often(80)));
+  drafts.push_back(often(50) ? Draft{.role = Role::commit, .sql = "COMMIT"}
+                             : Draft{.role = Role::rollback, .sql = "ROLLBACK"});
+  for (Draft& draft : drafts) draft.joins_next = true;
+  append(job.drafts, std::move(drafts));
+}
+
+// One request has up to three transactions, explicit or not. The end of one must not affect the
+// others, although with a key they all share one entry.
+void Driver::add_joined_transactions(Job& job) {
+  // The canceller recognizes this BEGIN by its comment.
+  const Draft immediate{.role = Role::begin_immediate, .sql = "BEGIN /* hr_job */ IMMEDIATE"};
+  for (std::uint64_t left = rng_.between(1, 3); left > 0; --left) {
+    if (left > 1 && often(40))
+      job.drafts.emplace_back(generator_.independent(true)).joins_next = true;
+    else
+      add_joined_transaction(job, often(70) ? immediate : profile_.begins.front());
+  }
+}
+
 // The server must recognize every form of a commit, because it may not send one twice.
 void Driver::make_deferred_transaction(Drafts& drafts) {
   const std::uint64_t form = profile_.is_custom ? rng_.below(4) : 0;
@@ -201,7 +225,11 @@ Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
     make_deferred_transaction(job.drafts);
     return job;
   }
-  if (profile_.is_custom && often(45)) {
+  if (profile_.is_custom && often(25)) {
+    add_joined_transactions(job);
+    return job;
+  }
+  if (profile_.is_custom && often(50)) {
     add_long_request(job);
     return job;
   }

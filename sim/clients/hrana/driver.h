@@ -77,6 +77,8 @@ class Driver {
   void add_transaction(Job& job, bool has_session_objects);
   void add_actions(Job& job, bool only_reads, bool has_session_objects);
   void add_long_request(Job& job);
+  void add_joined_transaction(Job& job, const Draft& begin);
+  void add_joined_transactions(Job& job);
   void make_deferred_transaction(Drafts& drafts);
   Drafts take_drafts(Job& job);
   Step step_of(const Draft& draft, bool is_inline);

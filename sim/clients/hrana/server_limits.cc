@@ -150,6 +150,9 @@ Transcript::Options transcript_options_of(const Swarm& swarm) {
       varied_time(swarm, "stream_owner_silence_max").value_or(options.owner_silence);
   options.read_only_savepoints_max =
       varied_size(swarm, "read_only_savepoints_max").value_or(options.read_only_savepoints_max);
+  for (const char* name : {"step_look_ahead_bytes", "hrana_look_ahead_bytes"})
+    options.look_ahead_bytes = std::min<std::size_t>(
+        options.look_ahead_bytes, varied_size(swarm, name).value_or(options.look_ahead_bytes));
   return options;
 }
 

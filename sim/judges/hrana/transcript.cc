@@ -183,6 +183,7 @@ void Transcript::on_results(const Reply& reply) {
   pause_ = is_autocommit() ? Duration() : pause_ + elapsed(last_answered_, now_);
   longest_pause_ = std::max(longest_pause_, pause_);
   last_answered_ = sent_;
+  check_failed_begin(reply);
   for (std::size_t i = 0; i < call_.operations.size(); ++i) {
     if (on_operation(call_.operations[i], reply.results[i])) continue;
     undecided_.push_back(statements_from(call_, next_step_));
@@ -263,6 +264,7 @@ bool Transcript::on_statement(const Statement& statement, const Outcome& outcome
   if (!std::exchange(has_call_run_, true) && is_failed() && statement.begins())
     state_ = State::autocommit;
   if (!is_failed()) is_lost_ = false;
+  if (outcome.has_failed()) check_doubt_is_kept(outcome);
   if (is_rollback_error(outcome.code) || (is_lost_ && outcome.code == "OUTCOME_UNKNOWN"))
     return on_rollback_error(statement, outcome);
   if (is_failed() || is_closed()) {

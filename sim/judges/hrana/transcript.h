@@ -39,6 +39,7 @@ class Transcript {
     Duration owner_timeout = milliseconds(2'500);  // Then another node takes the stream for lost.
     Duration owner_silence = milliseconds(750);    // Then the leader suspends its transaction.
     std::size_t read_only_savepoints_max = 10'000;
+    std::size_t look_ahead_bytes = std::size_t{256} << 10U;  // Of statements that run together.
   };
 
   // Both arguments outlive it.
@@ -102,6 +103,7 @@ class Transcript {
   // transcript_causes.cc: what can justify an error or a suspension.
   [[nodiscard]] bool is_expected_request_error(const std::string& code) const;
   void check_cause(const Statement& statement, const Outcome& error);
+  void check_failed_begin(const Reply& reply);
   void check_timeout(const Statement& statement, const Outcome& error);
   void check_resource_error(const Statement& statement, const Outcome& error);
   void check_suspension(const Statement& statement);
@@ -115,6 +117,7 @@ class Transcript {
   // Returns false if the stream has executed the request.
   bool on_lost_stream(const Reply& reply);
   void check_refusals(const Reply& reply);
+  void check_doubt_is_kept(const Outcome& error);
 
   Violations& violations_;
   const Options& options_;
@@ -141,6 +144,7 @@ class Transcript {
   bool may_be_closed_ = false;     // An error may or may not have closed the stream.
   bool was_baton_reused_ = false;  // Inside the open transaction, which must then be over.
   bool is_lost_ = false;           // The transaction has failed because its stream was lost.
+  bool is_loss_unknown_ = false;   // The client was told that it may have committed.
   std::set<int> stored_ids_;
   bool has_own_connection_ = false;  // It has used TEMP objects or ATTACH.
   // These describe the open transaction.

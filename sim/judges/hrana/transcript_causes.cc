@@ -4,6 +4,8 @@
 #include <algorithm>
 #include <cstddef>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "base/duration.h"
 #include "sim/judges/hrana/transcript.h"
@@ -108,6 +110,35 @@ void Transcript::check_cause(const Statement& statement, const Outcome& error) {
   if (is_conflict && !takes_writer && !(has_writer_ && may_yield_to_writes()))
     refute("outside concurrent mode, only the statement that takes the writer can have a conflict");
   if (error.code == "TRANSACTION_TIMEOUT") check_timeout(statement, error);
+}
+
+// A BEGIN IMMEDIATE runs together with the write that follows it, and either may be the cause of an
+// abort. If the BEGIN got that error, the write would commit outside its transaction. Only the
+// start of a request is judged, because the server may stop looking ahead later.
+void Transcript::check_failed_begin(const Reply& reply) {
+  if (!is_autocommit() || options_.memory_is_scarce) return;
+  std::vector<std::pair<const Step*, const Outcome*>> steps;
+  for (std::size_t i = 0; i < call_.operations.size() && steps.size() < 2; ++i) {
+    const Operation& operation = call_.operations[i];
+    if (operation.kind != Operation::Kind::execute && operation.kind != Operation::Kind::batch)
+      return;
+    for (std::size_t step = 0; step < operation.steps.size(); ++step)
+      steps.emplace_back(&operation.steps[step], &reply.results[i][step]);
+  }
+  if (steps.size() < 2) return;
+  const auto [begin, begun] = steps[0];
+  const auto [write, written] = steps[1];
+  if (begin->statement.role != Role::begin_immediate || write->statement.role != Role::write ||
+      begin->condition || write->condition ||
+      record_bytes_max(write->statement) > options_.look_ahead_bytes)
+    return;
+  // With query_only the BEGIN runs alone, and a write that has nothing to do still succeeds.
+  if (write->statement.sql.contains("EXISTS")) return;
+  violations_.judged("aborted transaction continued");
+  if (begun->code.starts_with("TRANSACTION_") && written->is_ok())
+    report("aborted transaction continued",
+           fmt::format("{} failed with {}, and {} then committed by itself",
+                       begin->statement.text(), begun->text(), write->statement.text()));
 }
 
 // The idle timeout only suspends a transaction that can be recorded and has more than the lock.

@@ -45,6 +45,7 @@ void Transcript::take_over(Transcript& earlier) {
   if (earlier.state_after_loss_) {
     state_ = *earlier.state_after_loss_;
     is_lost_ = is_failed();
+    is_loss_unknown_ = earlier.is_loss_unknown_;
     last_answered_ = earlier.sent_;
     return;
   }
@@ -52,6 +53,7 @@ void Transcript::take_over(Transcript& earlier) {
   state_ = earlier.is_open() ? State::failed : earlier.state_;
   is_usable_ = !earlier.has_own_connection_;
   is_lost_ = earlier.is_lost_;
+  is_loss_unknown_ = earlier.is_loss_unknown_;
   may_be_closed_ = earlier.may_be_closed_;
   stored_ids_ = earlier.stored_ids_;
   baton_uses_ = earlier.baton_uses_;
@@ -99,10 +101,25 @@ bool Transcript::on_lost_stream(const Reply& reply) {
                            ? "its baton was issued outside a transaction"
                            : "no node has failed, and its baton was never used"));
   check_refusals(reply);
+  check_doubt_is_kept(*error);
+  is_loss_unknown_ = error->code == "OUTCOME_UNKNOWN";
   // TRANSACTION_ABORTED is final for all attempts.
   if (error->code != "OUTCOME_UNKNOWN") undecided_.pop_back();
   if (reply.baton.empty()) is_usable_ = false;
   return true;
+}
+
+// TRANSACTION_ABORTED tells the client to run the transaction again, which could double it. With a
+// key, that code also stands for a closed stream.
+void Transcript::check_doubt_is_kept(const Outcome& error) {
+  if (!is_failed() || !is_lost_ || !is_loss_unknown_) return;
+  violations_.judged("transaction outcome contradicts response");
+  if (error.code == "TRANSACTION_ABORTED" &&
+      (call_.key.empty() || !error.message.starts_with("the stream was closed")))
+    report("transaction outcome contradicts response",
+           fmt::format("a statement failed with {}, but its transaction was lost during a request "
+                       "that may have committed it",
+                       error.text()));
 }
 
 // Also sets state_after_loss_.

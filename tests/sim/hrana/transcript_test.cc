@@ -38,10 +38,10 @@ class TranscriptRules : public testing::Test {
     run(Role::begin);
     run(Role::write);
   }
-  void lose_transaction() {
+  void lose_transaction(const std::string& code = "TRANSACTION_ABORTED") {
     begin_and_write();
     ++now.node_changes;
-    run(Role::write, loss("TRANSACTION_ABORTED"));
+    run(Role::write, loss(code));
     ASSERT_TRUE(first.needs_successor());
     second.take_over(first);
     stream = &second;
@@ -65,6 +65,22 @@ TEST_F(TranscriptRules, lost_transaction_refuses_statements_until_it_is_ended) {
   run(Role::rollback);
   run(Role::write);
   EXPECT_EQ(violated(), "");
+}
+
+TEST_F(TranscriptRules, transaction_with_an_unknown_outcome_must_not_be_reported_as_aborted) {
+  lose_transaction("OUTCOME_UNKNOWN");
+  run(Role::write, failure("OUTCOME_UNKNOWN"));
+  EXPECT_EQ(violated(), "");
+  run(Role::write, failure("TRANSACTION_ABORTED"));
+  EXPECT_EQ(violated(), "transaction outcome contradicts response");
+}
+
+TEST_F(TranscriptRules, write_must_not_commit_after_the_begin_before_it_was_aborted) {
+  const Step begin{.statement = {.role = Role::begin_immediate}};
+  const Step write{.statement = {.role = Role::write}};
+  stream->send({.operations = {{.steps = {begin}}, {.steps = {write}}}}, now);
+  stream->receive({.baton = "a", .results = {{failure("TRANSACTION_ABORTED")}, {success()}}}, now);
+  EXPECT_EQ(violated(), "aborted transaction continued");
 }
 
 TEST_F(TranscriptRules, begin_ends_a_lost_transaction) {
