@@ -63,6 +63,11 @@ std::string substitute_for_pragma(Connection& connection, std::string_view sql,
                      name);
 }
 
+bool is_query_only(const StreamState& state) {
+  const auto found = state.pragmas.find("query_only");
+  return found != state.pragmas.end() && is_switched_on(found->second);
+}
+
 std::optional<std::uint32_t> analysis_limit_of(std::string_view value) {
   constexpr std::uint32_t kMask = 0x7fff'ffff;
   const int base = take_base(value);

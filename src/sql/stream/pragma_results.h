@@ -17,6 +17,9 @@ namespace lockstep::sql {
 std::string substitute_for_pragma(Connection& connection, std::string_view sql,
                                   const StreamState& state);
 
+// Whether the stream has switched PRAGMA query_only on.
+bool is_query_only(const StreamState& state);
+
 // The limit that `PRAGMA analysis_limit=value` sets, or nothing if SQLite ignores this value.
 std::optional<std::uint32_t> analysis_limit_of(std::string_view value);
 

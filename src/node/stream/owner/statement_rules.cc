@@ -6,6 +6,7 @@
 #include "base/bugs.h"
 #include "base/instruments.h"
 #include "node/stream/connection_pragmas.h"
+#include "sql/stream/pragma_results.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::node {
@@ -69,6 +70,9 @@ void add_look_ahead(Step& step, sql::TransactionControl control, LookAheadFn& lo
   const bool goes_on = step.expects_transaction ? control == sql::TransactionControl::none
                                                 : step.key && !sql::is_transaction_word(word);
   if (!look_ahead || !goes_on || step.is_read_only) return;
+  // If a step with more statements is aborted, its BEGIN IMMEDIATE is reported as successful. With
+  // query_only, SQLite refuses that BEGIN.
+  if (sql::is_query_only(step.state)) return;
   for (std::string& command : look_ahead({.is_autocommit = !step.expects_transaction,
                                           .statements_max = statements_max,
                                           .bytes_max = kAheadBytesMax()})) {
