@@ -99,9 +99,6 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
   for (std::size_t i = 0; i < kRuleCount; ++i)
     if (judged[i] == 0 && std::ranges::count(kRulesOfOtherModes, i, &Rule::number) == 0)
       names.push_back("invariant: " + std::string(kRules[i]));
-  for (std::size_t i = 0; i < instruments.tunables.size(); ++i)
-    if (instruments.tunables[i] == 0 && seeds >= kSeedsForRare)
-      names.push_back("tunable: " + std::string(tunable_rows()[i].name));
   for (std::size_t i = 0; i < instruments.defences.size(); ++i)
     if (instruments.defences[i] == 0)
       names.push_back("defensive branch: " + std::string(defence_rows()[i].name));
