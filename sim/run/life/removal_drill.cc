@@ -21,6 +21,7 @@ namespace lockstep::sim {
 namespace {
 
 constexpr Duration kRemovalBound = seconds(30);
+constexpr Duration kDecisionBound = seconds(5);
 
 class RemovalDrill : public Drill {
  public:
@@ -65,6 +66,9 @@ class RemovalDrill : public Drill {
     if (leader_leaves || rng_.chance(1, 2)) {
       if (!begin_stop(victim, true) || !await_exit(victim)) return;
       is_refused = !world_.life_oracle().last_stop(victim).status;
+      // A stop may give up before the leader has decided. If the other voters returned meanwhile,
+      // the leader would rightly carry out the removal, in the middle of the next drill.
+      world_.run_for(kDecisionBound);
     } else {
       is_refused = !remove((first + rng_.below(up)) % voters, victim);
     }
