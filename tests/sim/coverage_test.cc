@@ -51,6 +51,7 @@ TEST(Coverage, long_sweep_names_what_it_never_tried) {
   seed.coverage.signs.fill(1);
   seed.coverage.refusals.fill(1);
   seed.coverage.judged.fill(1);
+  for (std::uint64_t& count : seed.coverage.instruments.defences) count = 1;
   for (Record::Count& count : seed.counts) count.ok = 1;
   seed.coverage.faults[static_cast<std::size_t>(Fault::clog)].felt = 0;
   seed.coverage.judged[Rule("entry timestamp decreased").number()] = 0;
@@ -67,6 +68,16 @@ TEST(Coverage, long_sweep_names_what_it_never_tried) {
   fixed_seeds.requires_coverage = true;
   fixed_seeds.add(seed);
   EXPECT_EQ(fixed_seeds.missing(), expected);
+}
+
+TEST(Coverage, rare_defensive_branch_is_reported) {
+  Coverage coverage;
+  for (std::uint64_t& count : coverage.instruments.defences) count = 10;
+  EXPECT_TRUE(coverage.rare_defences(1'000).empty());
+  coverage.instruments.defences.front() = 9;
+  const std::vector<std::string> rare = coverage.rare_defences(1'000);
+  ASSERT_EQ(rare.size(), 1U);
+  EXPECT_TRUE(rare.front().contains(" (9): "));
 }
 
 TEST(Coverage, report_survives_its_way_from_a_worker) {
