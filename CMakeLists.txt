@@ -104,8 +104,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 endif()
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 # One that other programs have their own of, and one with `using enum`.
-# The rest of backup_spool.cc's batch needs a real node, which the tests of the API do not link.
-set_source_files_properties(src/host/os/hardware.cc src/api/routes.cc src/api/backup/backup_spool.cc
+set_source_files_properties(src/host/os/hardware.cc src/api/routes.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the
