@@ -14,6 +14,7 @@
 #include "sim/clients/admin/probe.h"
 #include "sim/clients/admin/table_undo.h"
 #include "sim/clients/answer.h"
+#include "sql/restore/candidate.h"
 #include "wire/command.h"
 #include "wire/staged_file.h"
 
@@ -52,7 +53,20 @@ struct Import {
   std::optional<Contents> expected = {};  // Nullopt: it must be refused.
   Fidelity fidelity = Fidelity::dump;
   Rule rule = kImportRule;
+  std::optional<std::string> damaged_file = {};  // The body before any compression.
 };
+
+// A file above the size limit gets only PRAGMA quick_check (docs/operations/backup.md), which does
+// not compare an index with its table. Plain SQLite decides whether that is the file's damage.
+bool escapes_quick_check(const std::string& file) {
+  if (file.size() <= sql::kCheckedFully()) return false;
+  SqliteFile plain(file);
+  const auto quick = plain.rows("PRAGMA quick_check");
+  const auto full = plain.rows("PRAGMA integrity_check");
+  return !quick.empty() && quick[0][0] == "ok" && !full.empty() &&
+         std::ranges::all_of(full,
+                             [](const auto& row) { return row[0].contains("missing from index"); });
+}
 
 enum class LoadOutcome : std::uint8_t {
   loaded,
@@ -138,8 +152,10 @@ class Importer {
   }
 
   Import draw_invalid(const std::string& prefix) {
-    if (rng_.chance(1, 2))
-      return {.what = "a damaged file", .body = draw_damaged_file(rng_, prefix)};
+    if (rng_.chance(1, 2)) {
+      const std::string file = draw_damaged_file(rng_, prefix);
+      return {.what = "a damaged file", .body = file, .damaged_file = file};
+    }
     const auto statements = draw_foreign_schema(rng_, prefix);
     std::string text = draw_foreign_dump(rng_, statements);
     Import import{.what = "a damaged dump", .body = {}};
@@ -175,6 +191,13 @@ class Importer {
     const std::string told = fmt::format("POST {} of {} (HTTP {}: {:.300})", import.target,
                                          import.what, last.response.status, last.response.body);
     is_loaded_ = outcome == LoadOutcome::loaded;
+    const bool has_wrong_index = is_loaded_ && import.damaged_file &&
+                                 escapes_quick_check(*import.damaged_file) &&
+                                 excluded("wrong indexes in large loaded files");
+    if (has_wrong_index) {
+      import.fidelity = Fidelity::file;
+      import.expected = SqliteFile(*import.damaged_file).contents(import.fidelity);
+    }
     if (is_loaded_ && !import.expected)
       return report("invalid restore acknowledged", told + " must be refused");
     if (outcome == LoadOutcome::invalid && import.expected)
@@ -190,6 +213,8 @@ class Importer {
     if (has_other_writes(committed_before, key)) return false;
     if (!differs.empty()) return report(import.rule, fmt::format("after {}: {}", told, differs));
     if (!is_loaded_) return true;
+    // The index may still be wrong, so the imports end here.
+    if (has_wrong_index) return false;
     // A dump adds to the workload's tables, whose rows may have been written with this PRAGMA.
     state.rows("PRAGMA ignore_check_constraints=ON");
     const auto integrity = state.rows("PRAGMA integrity_check");
