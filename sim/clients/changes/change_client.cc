@@ -100,6 +100,12 @@ void judge_read_from_start(World& world) {
     judge_removed_position(world, machine, oldest_position_in(response->body));
 }
 
+// With small pages each commit takes a read of its own, and the simulator may pause each read.
+Duration drain_bound(const Swarm& swarm, std::uint64_t commits) {
+  if (!swarm.tunables.contains("feed_page_bytes")) return kDrainBound;
+  return kDrainBound + (static_cast<std::int64_t>(commits) * swarm.lanes.statement_pause_max);
+}
+
 }  // namespace
 
 ChangeClient::ChangeClient(World& world) : world_(world), rng_(world.rng().derive("changes")) {}
@@ -228,21 +234,22 @@ void drain_changes(World& world) {
   world.changes()->heal();
   ChangeOracle& oracle = world.changes()->oracle();
   const std::uint64_t committed = world.raft_oracle().committed().size();
-  const TimePoint end = world.now() + kDrainBound;
+  const Duration bound =
+      drain_bound(world.swarm(), committed - std::min(committed, oracle.position()));
+  const TimePoint end = world.now() + bound;
   while (oracle.position() < committed && !world.violations().any()) {
     if (world.now() >= end)
       return world.violations().report(
           world.now(), "no progress",
           fmt::format("the change feed stays at index {} of {}", oracle.position(), committed));
     const std::uint64_t since = oracle.position();
-    const auto response =
-        world.ask(world.leader().value_or(0), feed_request_after(since, oracle.timestamp_at(since)),
-                  kDrainBound);
+    const auto response = world.ask(world.leader().value_or(0),
+                                    feed_request_after(since, oracle.timestamp_at(since)), bound);
     if (response) take_feed(world, since, *response);
     if (oracle.position() < committed) world.run_for(milliseconds(100));
   }
   judge_read_from_start(world);
-  world.run_until([&oracle] { return oracle.is_delivered(); }, kDrainBound);
+  world.run_until([&oracle] { return oracle.is_delivered(); }, bound);
   oracle.judge_delivery(world.now());
 }
 
