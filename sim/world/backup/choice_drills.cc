@@ -246,12 +246,19 @@ void run_clock_drill(const BackupSite& site, Rng rng, bool may_list) {
   };
   const Duration ahead = rng.chance(1, 2) ? Duration(std::chrono::days(400))
                                           : Duration(seconds(rng.between(200, 7'200)));
-  const auto expect_old = [&](const std::string& mark) {
+  const auto passes_as_fresh = [&](const std::string& mark) {
     const auto& [name, object] = *backup_with(mark);
-    const Status fresh =
-        node::check_age(name, api::decode_label(object.label).time, drill.wall(), kMaxAge);
-    return drill.expect("backup status is wrong", !fresh,
-                        fmt::format("{} passes for less than 1 s old, although it is older", name));
+    return node::check_age(name, api::decode_label(object.label).time, drill.wall(), kMaxAge)
+        .has_value();
+  };
+  const auto expect_old = [&](const std::string& mark) {
+    // An upload that timed out may have taken effect. Its retry then replaces the backup that
+    // back_up() saw, so the age counts from the last write to the bucket.
+    const TimePoint old_at = backup_with(mark)->second.created + kMaxAge + kDrillClockSkew;
+    if (drill.now() < old_at && passes_as_fresh(mark)) drill.pass(old_at - drill.now());
+    return drill.expect("backup status is wrong", !passes_as_fresh(mark),
+                        fmt::format("{} passes for less than 1 s old, although it is older",
+                                    backup_with(mark)->first));
   };
   if (!back_up("before") || !expect_old("before")) return;
   cluster.jump_wall(ahead);
