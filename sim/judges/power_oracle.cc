@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "sim/judges/resources/stored_database.h"
+#include "sim/judges/inputs/stored_database.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/vfs/vfs.h"
 #include "storage/log/log_format.h"

@@ -5,8 +5,8 @@
 #include <span>
 #include <vector>
 
+#include "sim/judges/inputs/stored_database.h"
 #include "sim/judges/lineage/entry_lineage.h"
-#include "sim/judges/resources/stored_database.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/database.h"
 #include "storage/meta/manifest.h"

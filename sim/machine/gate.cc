@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 
 namespace lockstep::sim {
 

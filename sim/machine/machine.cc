@@ -4,7 +4,7 @@
 
 #include "base/check.h"
 #include "sim/machine/outlet.h"
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 
 namespace lockstep::sim {
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "sim/check/history/printable.h"
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 #include "sim/run/replay/recorder.h"
 #include "sim/run/seed/finale.h"
 #include "sim/world/world.h"

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "node/common/settings.h"
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 #include "sim/world/admin/users.h"
 #include "sim/world/command_text.h"
 #include "sim/world/world.h"

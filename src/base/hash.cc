@@ -2,7 +2,7 @@
 
 #include <new>
 
-#include "base/hash_stream.h"
+#include "base/util/hash_stream.h"
 
 #define XXH_STATIC_LINKING_ONLY  // for the size of its state
 #include <xxhash.h>

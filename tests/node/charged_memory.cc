@@ -2,7 +2,7 @@
 #include <cstdlib>
 #include <new>
 
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 
 using lockstep::sim::TurnWatch;
 

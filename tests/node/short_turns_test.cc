@@ -1,5 +1,5 @@
 // No turn of any node lasts longer than 5 ms, whatever a client sends, and to whom.
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 #include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {

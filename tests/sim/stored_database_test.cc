@@ -1,4 +1,4 @@
-#include "sim/judges/resources/stored_database.h"
+#include "sim/judges/inputs/stored_database.h"
 
 #include <cstddef>
 #include <string>

@@ -6,7 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 
-#include "sim/clients/hrana/codec.h"
+#include "sim/clients/wire/codec.h"
 
 namespace lockstep::sim {
 

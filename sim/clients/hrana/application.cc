@@ -8,7 +8,7 @@
 #include <variant>
 
 #include "sim/clients/hrana/canceller.h"
-#include "sim/clients/hrana/codec.h"
+#include "sim/clients/wire/codec.h"
 
 namespace lockstep::sim::hrana {
 namespace {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "sim/clients/hrana/application.h"
-#include "sim/clients/hrana/codec.h"
+#include "sim/clients/wire/codec.h"
 #include "sim/judges/committed_log.h"
 #include "sim/judges/hrana/session_oracle.h"
 #include "sim/judges/hrana/time_order.h"

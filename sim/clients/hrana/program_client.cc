@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "sim/clients/availability/service_oracle.h"
-#include "sim/clients/hrana/codec.h"
+#include "sim/clients/wire/codec.h"
 
 namespace lockstep::sim::hrana {
 namespace {

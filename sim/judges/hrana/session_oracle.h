@@ -18,7 +18,7 @@
 #include "base/time.h"
 #include "sim/judges/hrana/transcript.h"
 #include "sim/judges/raft_oracle.h"
-#include "sim/judges/rowids/stored_keys.h"
+#include "sim/judges/stored/stored_keys.h"
 #include "sim/judges/violation.h"
 #include "sim/judges/write_oracle.h"
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <tuple>
 
-#include "sim/clients/hrana/codec.h"
+#include "sim/clients/wire/codec.h"
 #include "sim/machine/util/excluded.h"
 #include "storage/meta/slots.h"
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/run/aims/victims.h"
 #include "sim/run/replay/triggers.h"
-#include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
 namespace {
@@ -15,11 +15,11 @@ constexpr Duration kFollowUpWait = seconds(5);
 
 }  // namespace
 
-AimedFaults::AimedFaults(World& world, FaultInjector& injector, FaultTally& tally,
+AimedFaults::AimedFaults(World& world, FaultInjector& injector, std::function<void(Fault)> on_fault,
                          PlanRecorder* recorder)
     : world_(world),
       injector_(injector),
-      tally_(tally),
+      on_fault_(std::move(on_fault)),
       recorder_(recorder),
       rng_(world.rng().derive("aimed faults")),
       moments_(world, [this](Trigger trigger, std::size_t node, std::optional<std::size_t> peer) {
@@ -156,7 +156,7 @@ void AimedFaults::count(const Armed& armed, const Cause& cause) {
                 {aim.moment == Trigger::message ? "message" : "on", moment},
                 {"of", trace.node_name(cause.node)}});
   }
-  tally_.struck(aim.fault, trace.signs());
+  on_fault_(aim.fault);
   // These probes count runs.
   const auto probe = [this, &trace](Sign sign) {
     if (world_.seen(sign) == 0) trace.count(sign);

@@ -15,15 +15,15 @@
 #include "sim/run/aims/aim.h"
 #include "sim/run/replay/fault_injector.h"
 #include "sim/run/replay/moment_watch.h"
-#include "sim/run/seed/fault_tally.h"
 
 namespace lockstep::sim {
 
 class AimedFaults {
  public:
   // The references and `recorder`, which may be null, outlive it. Construct it before the world
-  // starts. No event of `world` may run after it is gone.
-  AimedFaults(World& world, FaultInjector& injector, FaultTally& tally, PlanRecorder* recorder);
+  // starts. No event of `world` may run after it is gone. `on_fault` is told of each fault.
+  AimedFaults(World& world, FaultInjector& injector, std::function<void(Fault)> on_fault,
+              PlanRecorder* recorder);
   AimedFaults(const AimedFaults&) = delete;
   AimedFaults& operator=(const AimedFaults&) = delete;
 
@@ -57,7 +57,7 @@ class AimedFaults {
 
   World& world_;
   FaultInjector& injector_;
-  FaultTally& tally_;
+  std::function<void(Fault)> on_fault_;
   PlanRecorder* recorder_;
   Rng rng_;
   MomentWatch moments_;

@@ -6,7 +6,7 @@
 
 #include "sim/machine/util/excluded.h"
 #include "sim/run/aims/aimed_faults.h"
-#include "sim/run/seed/victims.h"
+#include "sim/run/aims/victims.h"
 
 namespace lockstep::sim {
 namespace {
@@ -42,7 +42,9 @@ Nemesis::Nemesis(World& world, PlanRecorder* recorder)
       folder_calls_(world.rng().derive("folder calls")),
       tally_(world.swarm()) {
   if (world.swarm().aimed_faults_max > 0)
-    aimed_ = std::make_unique<AimedFaults>(world, injector_, tally_, recorder);
+    aimed_ = std::make_unique<AimedFaults>(
+        world, injector_, [this](Fault fault) { tally_.struck(fault, world_.trace().signs()); },
+        recorder);
 }
 
 Nemesis::~Nemesis() = default;

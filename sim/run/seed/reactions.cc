@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "sim/run/aims/aimed_faults.h"
+#include "sim/run/aims/victims.h"
 #include "sim/run/seed/nemesis.h"
-#include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
 

@@ -3,8 +3,8 @@
 #include <cstddef>
 
 #include "sim/judges/life/reap_oracle.h"
+#include "sim/run/aims/victims.h"
 #include "sim/run/seed/nemesis.h"
-#include "sim/run/seed/victims.h"
 
 namespace lockstep::sim {
 

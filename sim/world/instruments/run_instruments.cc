@@ -3,19 +3,14 @@
 #include <utility>
 
 #include "sim/world/instruments/tables.h"
-#include "sim/world/swarm.h"
 
 namespace lockstep::sim {
 
 InstrumentCounts::InstrumentCounts()
     : tunables(tunable_rows().size()), defences(defence_rows().size()) {}
 
-RunInstruments::RunInstruments(const Swarm& swarm) : outer_(std::exchange(active, this)) {
-  for (const TunableRow& row : tunable_rows()) {
-    const auto found = swarm.tunables.find(row.name);
-    values_.push_back(found == swarm.tunables.end() ? std::nullopt : std::optional(found->second));
-  }
-}
+RunInstruments::RunInstruments(const Swarm& swarm)
+    : outer_(std::exchange(active, this)), values_(tunable_values(swarm)) {}
 
 RunInstruments::~RunInstruments() {
   active = outer_;

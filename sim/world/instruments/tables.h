@@ -1,11 +1,13 @@
 // The definitions of the tunables and the defensive branches that src/base/instruments.h lets the
-// product name. The rows are in the .inc files of this folder, which only tables.cc includes.
+// product name. The rows are in the .inc files of rows/, which only rows/tables.cc includes.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string_view>
+#include <vector>
 
 #include "base/instruments.h"
 #include "base/rng.h"
@@ -46,5 +48,7 @@ std::size_t defence_number(const InstrumentName& name);
 // Sets Swarm::tunables. Two seeds in five keep every production value. Each tunable has its own
 // generator, so a new row does not change the values of the others.
 void draw_tunables(const Rng& rng, Swarm& swarm);
+// Swarm::tunables in the order of the table. An empty element stands for the production value.
+std::vector<std::optional<std::int64_t>> tunable_values(const Swarm& swarm);
 
 }  // namespace lockstep::sim

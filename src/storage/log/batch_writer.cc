@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "base/hash_stream.h"
 #include "base/instruments.h"
+#include "base/util/hash_stream.h"
 
 namespace lockstep::storage {
 namespace {

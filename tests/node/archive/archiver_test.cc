@@ -2,7 +2,7 @@
 #include "node/archive/catalog.h"
 #include "node/archive/target.h"
 #include "sim/machine/store/object_store.h"
-#include "sim/machine/turn_watch.h"
+#include "sim/machine/util/turn_watch.h"
 #include "tests/sim/support/write_drama.h"
 
 namespace lockstep::sim {

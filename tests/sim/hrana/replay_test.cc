@@ -8,7 +8,7 @@
 
 #include "sim/judges/hrana/conflicts.h"
 #include "sim/judges/hrana/stream_replay.h"
-#include "sim/judges/rowids/stored_keys.h"
+#include "sim/judges/stored/stored_keys.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/database.h"
 

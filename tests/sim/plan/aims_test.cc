@@ -39,8 +39,7 @@ KilledAtStart kill_at_starts(std::uint64_t seed, std::size_t faults_max) {
   PlanRecorder recorder;
   recorder.begin(world, {.noise = seed});
   FaultInjector injector(world, &recorder);
-  FaultTally tally(swarm);
-  AimedFaults aimed(world, injector, tally, &recorder);
+  AimedFaults aimed(world, injector, [](Fault) {}, &recorder);
   world.start();
   CHECK(form_cluster(world));
   recorder.add({.verb = Verb::ready});

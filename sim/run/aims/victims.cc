@@ -1,4 +1,4 @@
-#include "sim/run/seed/victims.h"
+#include "sim/run/aims/victims.h"
 
 #include <algorithm>
 

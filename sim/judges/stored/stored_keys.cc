@@ -1,4 +1,4 @@
-#include "sim/judges/rowids/stored_keys.h"
+#include "sim/judges/stored/stored_keys.h"
 
 #include <fmt/format.h>
 

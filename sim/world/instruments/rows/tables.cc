@@ -1,3 +1,4 @@
+// The tables of sim/world/instruments/tables.h, whose conditions depend on the whole Swarm.
 #include "sim/world/instruments/tables.h"
 
 #include <algorithm>
@@ -52,20 +53,20 @@ std::int64_t draw_magnitude(Rng& rng, const TunableRow& row) {
 
 std::span<const TunableRow> tunable_rows() {
   static const std::vector<TunableRow> kRows = {
-#include "sim/world/instruments/tunables_archive.inc"
-#include "sim/world/instruments/tunables_cluster.inc"
-#include "sim/world/instruments/tunables_storage.inc"
-#include "sim/world/instruments/tunables_transactions.inc"
+#include "sim/world/instruments/rows/tunables_archive.inc"
+#include "sim/world/instruments/rows/tunables_cluster.inc"
+#include "sim/world/instruments/rows/tunables_storage.inc"
+#include "sim/world/instruments/rows/tunables_transactions.inc"
   };
   return kRows;
 }
 
 std::span<const DefenceRow> defence_rows() {
   static const std::vector<DefenceRow> kRows = {
-#include "sim/world/instruments/defences_archive.inc"
-#include "sim/world/instruments/defences_cluster.inc"
-#include "sim/world/instruments/defences_storage.inc"
-#include "sim/world/instruments/defences_transactions.inc"
+#include "sim/world/instruments/rows/defences_archive.inc"
+#include "sim/world/instruments/rows/defences_cluster.inc"
+#include "sim/world/instruments/rows/defences_storage.inc"
+#include "sim/world/instruments/rows/defences_transactions.inc"
   };
   return kRows;
 }
@@ -78,6 +79,15 @@ std::size_t tunable_number(const InstrumentName& name) {
 std::size_t defence_number(const InstrumentName& name) {
   static const NameIndex kIndex(defence_rows());
   return kIndex.position(name);
+}
+
+std::vector<std::optional<std::int64_t>> tunable_values(const Swarm& swarm) {
+  std::vector<std::optional<std::int64_t>> values;
+  for (const TunableRow& row : tunable_rows()) {
+    const auto found = swarm.tunables.find(row.name);
+    values.push_back(found == swarm.tunables.end() ? std::nullopt : std::optional(found->second));
+  }
+  return values;
 }
 
 void draw_tunables(const Rng& rng, Swarm& swarm) {

@@ -1,4 +1,4 @@
-#include "sim/clients/hrana/codec.h"
+#include "sim/clients/wire/codec.h"
 
 #include <fmt/format.h>
 
