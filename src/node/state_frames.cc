@@ -169,6 +169,10 @@ void Node::State::heed(wire::Frame& frame, bool same) {
   const bool former = same && member != nullptr && !LOCKSTEP_BUG(former_member_believed) &&
                       consensus.core().membership().has_replaced(frame.from, frame.since);
   if (former) {
+    // A node that restarts before it has stored its new admission must discover the cluster again
+    // before it can ask to join. Any stranger gets this reply too.
+    if (const auto* ask = std::get_if<wire::FoundAsk>(&frame.body))
+      return founding.on_ask(frame.from, frame.reply_to, *ask);
     // Nor is it known by its address: who is asked for the place goes by the address in the ask.
     if (!std::holds_alternative<wire::JoinAsk>(frame.body)) {
       LOCKSTEP_DEFENCE(member_former_ignored);
