@@ -83,10 +83,30 @@ class DrainDrill : public Drill {
 
   // A node that has closed its port already refuses the connection.
   bool signal(std::size_t target) {
+    stopping_ = target;
+    exited_at_.reset();
     if (!begin_stop(target, false)) return false;
     const auto response = world_.ask(target, http_request("GET", "/readyz"), seconds(1));
     return expect("node readiness is wrong", !response || response->status == 503,
                   name_of(target) + " is ready after SIGTERM");
+  }
+
+  // A request for a stream of a node that has exited takes seconds to fail, and that time is not
+  // part of the stop. So this notes the exit while it waits for the response.
+  std::optional<api::Response> ask_and_note_exit(std::size_t via, api::Request request) {
+    const auto exchange = std::make_shared<std::optional<Exchange>>();
+    world_.clients().send(via, std::move(request), kDrainResponseBound,
+                          [exchange](Exchange got) { *exchange = std::move(got); });
+    world_.run_until(
+        [&] {
+          if (stopping_ && !exited_at_ && !world_.machine(*stopping_).alive())
+            exited_at_ = world_.now();
+          return exchange->has_value();
+        },
+        kDrainResponseBound + milliseconds(1));
+    Exchange result = exchange->value_or(Exchange{});
+    if (!exchange->has_value() || result.fate != Fate::answered) return std::nullopt;
+    return std::move(result.response);
   }
 
   // Like a load balancer, it avoids a node that has closed its port.
@@ -97,8 +117,7 @@ class DrainDrill : public Drill {
                                 : (stream.entry + 1) % world_.size();
     const std::string body =
         fmt::format(R"({{"baton":{},"requests":[{}]}})", stream.baton, request);
-    const auto response =
-        world_.ask(via, http_request("POST", "/v2/pipeline", body), kDrainResponseBound);
+    const auto response = ask_and_note_exit(via, http_request("POST", "/v2/pipeline", body));
     if (!response) {
       stream.error = "no response";
       return;
@@ -227,13 +246,14 @@ class DrainDrill : public Drill {
     const Machine& machine = world_.machine(target);
     // A clock may run 5 % slow.
     const Duration limit = (swarm_.life.shutdown_delay + needed) * 21 / 20 + kDrainOtherSteps;
-    const bool is_late = world_.now() > began + limit;
+    const bool is_late = exited_at_.value_or(world_.now()) > began + limit;
     world_.run_until([&machine] { return !machine.alive(); },
                      std::max(began + limit - world_.now(), Duration::zero()));
     return expect("graceful stop too slow", !is_late && !machine.alive(),
                   fmt::format("{} has taken {} ms to stop, although its transactions "
                               "justify a wait of only {} ms",
-                              machine.name(), (world_.now() - began) / milliseconds(1),
+                              machine.name(),
+                              (exited_at_.value_or(world_.now()) - began) / milliseconds(1),
                               needed / milliseconds(1))) &&
            await_exit(target);
   }
@@ -360,6 +380,8 @@ class DrainDrill : public Drill {
   }
 
   std::int64_t value_ = 0;
+  std::optional<std::size_t> stopping_;  // The node that got the latest signal.
+  std::optional<TimePoint> exited_at_;   // When a stream's request first saw that it had exited.
 };
 
 }  // namespace
