@@ -127,6 +127,7 @@ class StallDrill {
     const std::uint64_t start = machine.starts();
     if (!has_succeeded(ask(*leader, next_write()))) return;
     const std::string path = rng_.chance(1, 2) ? "/db/query" : "/db/request";
+    const bool is_unready = machine.running() && !machine.node().status().ready;
     const Answer read = ask(follower, stall_drill_request(path + "?level=linearizable",
                                                           R"j("SELECT max(v) FROM stall_drill")j"));
     if (world_.violations().any()) return;
@@ -134,6 +135,13 @@ class StallDrill {
     // A result that fills a chunk cannot be forwarded, and some seeds scale the chunks down.
     if (world_.swarm().answer_piece_bytes < kStallResultBytes &&
         excluded("streamed results on a stalled follower"))
+      return;
+    // A node that is not ready yet asks for a read index itself, which fills a queue of one.
+    const auto& tunables = world_.swarm().tunables;
+    const auto queue = tunables.find("read_index_remote_queue");
+    if (is_unready && queue != tunables.end() && queue->second == 1 &&
+        failure_text(read).starts_with("too many reads are waiting") &&
+        excluded("reads behind a node's readiness check"))
       return;
     if (world_.leader() != leader || world_.machine(*leader).node().core().term() != term ||
         !machine.running() || machine.starts() != start)
