@@ -45,8 +45,10 @@ class ReopenDrill {
       return !core.is_recovering() && core.durable_index() >= core.membership_index();
     };
     if (!await(has_taken_effect)) return;
-    if (victim.peers_file() && rng_.chance(3, 4))
-      world_.crash(victim.number(), {.power = rng_.chance(1, 2)}, milliseconds(rng_.below(500)));
+    if (victim.peers_file() && rng_.chance(3, 4)) {
+      const Duration restart = milliseconds(rng_.below(500));
+      world_.crash(victim.number(), {.power = rng_.chance(1, 2)}, restart);
+    }
     await([this] {
       for (std::size_t i = 0; i < world_.size(); ++i)
         if (world_.machine(i).peers_file()) return false;
