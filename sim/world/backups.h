@@ -23,8 +23,8 @@ class SimBackups {
   void configure(std::size_t machine, node::NodeOptions& options);
   void set_faulty(bool faulty);
   // Requires that the backup catches up, also after a deletion and a replacement. Then it kills
-  // every node for good, and runs a RecoveryDrill and the drills of keys, names and clocks. If the
-  // nodes archive, it runs the staging drill too. Precondition: the faults have ended.
+  // every node for good, and runs a RecoveryDrill. It also runs some of the drills in backup/, for
+  // backups and for the archive. Precondition: the faults have ended.
   void finish();
 
  private:

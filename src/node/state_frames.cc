@@ -170,7 +170,7 @@ void Node::State::heed(wire::Frame& frame, bool same) {
                       consensus.core().membership().has_replaced(frame.from, frame.since);
   if (former) {
     // A node that restarts before it has stored its new admission must discover the cluster again
-    // before it can ask to join. Any stranger gets this reply too.
+    // before it can ask to join. A node that was never a member gets this reply too.
     if (const auto* ask = std::get_if<wire::FoundAsk>(&frame.body))
       return founding.on_ask(frame.from, frame.reply_to, *ask);
     // Nor is it known by its address: who is asked for the place goes by the address in the ask.

@@ -201,7 +201,7 @@ class RemovalDrill : public Drill {
     return member < swarm_.nodes ? swarm_.life.reap.voters : swarm_.life.reap.read_replicas;
   }
 
-  // The reap oracle judges this and the next variant.
+  // The reap oracle checks this and the next variant.
   void lose_probe_replies() {
     const std::size_t member = draw_follower();
     const auto is_probe_reply = [&](std::size_t, const wire::Frame& frame) {
