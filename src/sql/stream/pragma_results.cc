@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 
+#include "sql/exec/connection.h"
 #include "sql/sandbox/pragma_policy.h"
 #include "sql/util/sql_text.h"
 #include "sql/util/tokens.h"

@@ -8,10 +8,12 @@
 #include <string>
 #include <string_view>
 
-#include "sql/exec/connection.h"
 #include "sql/stream.h"
 
 namespace lockstep::sql {
+
+// Only declared, because node/ includes this file and must not see sqlite3.h.
+class Connection;
 
 // The statement to run instead of `sql`, which `connection` has just prepared; or "" for none.
 std::string substitute_for_pragma(Connection& connection, std::string_view sql,
