@@ -20,10 +20,12 @@ struct BugRow {
 constexpr auto kBugRows = std::to_array<BugRow>({
 #include "base/bug_table/api.inc"
 #include "base/bug_table/archive.inc"
+#include "base/bug_table/batching.inc"
 #include "base/bug_table/changes.inc"
 #include "base/bug_table/checkers.inc"
 #include "base/bug_table/consensus.inc"
 #include "base/bug_table/membership.inc"
+#include "base/bug_table/session_reads.inc"
 #include "base/bug_table/sql.inc"
 #include "base/bug_table/storage.inc"
 #include "base/bug_table/transactions.inc"

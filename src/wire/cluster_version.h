@@ -7,6 +7,7 @@
 // |---------|------------------------------------------------------------------------------|
 // | 1       | page replication, frame format 8                                             |
 // | 2       | frame format 9, receipts in page entries, streams on every node              |
+// | 3       | frame format 10, session reads, batched stream writes, preferred leaders     |
 //
 // To change a format: add a version, raise kReleaseVersions.max, keep the old encoder and decoder,
 // and choose the encoder by Consensus::cluster_version().
@@ -23,6 +24,8 @@ using ClusterVersion = std::uint32_t;
 inline constexpr ClusterVersion kFirstVersion = 1;
 // From this version on, forwarded requests and transactions survive a change of leader.
 inline constexpr ClusterVersion kAttemptsVersion = 2;
+// From this version on, reads and writes take fewer round trips, and leaders can be preferred.
+inline constexpr ClusterVersion kLatencyVersion = 3;
 
 // The cluster versions at which a binary can be a member, both ends included.
 struct VersionRange {
@@ -35,7 +38,7 @@ struct VersionRange {
   friend bool operator==(const VersionRange&, const VersionRange&) = default;
 };
 
-inline constexpr VersionRange kReleaseVersions{.min = 1, .max = 2};
+inline constexpr VersionRange kReleaseVersions{.min = 1, .max = 3};
 
 // "version 1" or "versions 1 to 2", for messages.
 inline std::string describe(VersionRange range) {

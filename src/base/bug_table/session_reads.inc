@@ -1,0 +1,2 @@
+// The injected bugs in session reads.
+// base/bugs.cc describes the columns.
