@@ -25,10 +25,11 @@ VARIANTS = {"persistent": None, "atomic": None, "reconnecting": 0}
 AUTHORS, ARTICLES, COMMENTS = 20, 200, 2000
 
 
-def configure(lockstep: str, postgres: str) -> None:
+def configure(lockstep: str, postgres: str, read_level: str) -> None:
     url = urlsplit(postgres)
     systems: dict[str, dict[str, Any]] = {
-        "lockstep": {"ENGINE": "lockstep.django", "HOST": lockstep},
+        "lockstep": {"ENGINE": "lockstep.django", "HOST": lockstep,
+                     "OPTIONS": {"read_level": read_level}},
         "postgres": {"ENGINE": "django.db.backends.postgresql", "NAME": url.path[1:],
                      "HOST": url.hostname, "PORT": url.port, "USER": url.username,
                      "OPTIONS": {"sslmode": "disable"}}}
@@ -107,8 +108,11 @@ def main() -> None:
     parser.add_argument("postgres", help="the URL of the primary; the password is in PGPASSWORD")
     parser.add_argument("rounds", type=int)
     parser.add_argument("seconds", type=float, help="for each system and variant in a round")
+    parser.add_argument("--read-level", default="linearizable", help="of Lockstep's client")
+    parser.add_argument("--variant", choices=VARIANTS, help="runs only this variant")
     arguments = parser.parse_args()
-    configure(arguments.lockstep, arguments.postgres)
+    variants = [arguments.variant] if arguments.variant else list(VARIANTS)
+    configure(arguments.lockstep, arguments.postgres, arguments.read_level)
     blog = Blog()
     urlpatterns.append(path("<alias>/<int:key>", blog.view))
     application = WSGIHandler()
@@ -117,7 +121,7 @@ def main() -> None:
     medians: dict[str, list[float]] = defaultdict(list)
     requests = dict.fromkeys(SYSTEMS, 0)
     for _ in range(arguments.rounds):
-        for variant in VARIANTS:
+        for variant in variants:
             for system in SYSTEMS:
                 times = time_requests(application, f"{system}-{variant}", arguments.seconds)
                 medians[f"{system}-{variant}"].append(statistics.median(times))
@@ -125,7 +129,7 @@ def main() -> None:
     for system in SYSTEMS:
         views = blog.article.objects.using(f"{system}-persistent").values_list("views", flat=True)
         assert sum(views) == requests[system], f"{system} lost or doubled a write"
-    for variant in VARIANTS:
+    for variant in variants:
         print(variant, *(round(1e6 * statistics.median(medians[f"{system}-{variant}"]))
                          for system in SYSTEMS))
 

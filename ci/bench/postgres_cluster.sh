@@ -4,7 +4,7 @@
 # shellcheck disable=SC2154  # $work and the node tables are set by measure_lib.sh, and $port by pick_port.
 # shellcheck disable=SC2034  # lib.sh reads pid_of.
 
-declare -A http pid_of
+declare -A http pid_of relay
 
 # Sets `postgres_bin` to the newest of Debian's installations, and installs one if there is none.
 find_postgres() {
@@ -32,9 +32,10 @@ serve_postgres() {
 
 postgres_failed() { die "$1: $(tail -n 5 "$work/postgres.log")"; }
 
-# Sets `postgres_url`, and exports the password for it.
+# start_postgres [ROUND_TRIP_MS]: sets `postgres_url`, and exports the password for it. With an argument, the standbys
+# reach the primary through a relay of measure_distance.sh.
 start_postgres() {
-  local standby
+  local standby replication_url
   find_postgres
   PGPASSWORD=$(od -An -N16 -tx1 /dev/urandom | tr -d ' ')
   export PGPASSWORD
@@ -46,8 +47,13 @@ start_postgres() {
   serve_postgres postgres1 -c 'synchronous_standby_names=ANY 1 (postgres2, postgres3)'
   postgres_url="postgres://postgres@127.0.0.1:${http[postgres1]}/postgres?sslmode=disable"
   wait_for 60 postgres_says 'SELECT 1' 1 || postgres_failed "PostgreSQL did not start"
+  replication_url=$postgres_url
+  if (($# > 0)); then
+    start_relay postgres1 "${http[postgres1]}" "$1"
+    replication_url=${postgres_url/:${http[postgres1]}\//:${relay[postgres1]}/}
+  fi
   for standby in postgres2 postgres3; do
-    (exec_postgres pg_basebackup -d "$postgres_url" -R -c fast -D $standby) >>"$work/postgres.log" 2>&1 ||
+    (exec_postgres pg_basebackup -d "$replication_url" -R -c fast -D $standby) >>"$work/postgres.log" 2>&1 ||
       postgres_failed "pg_basebackup failed"
     serve_postgres $standby
   done

@@ -158,7 +158,8 @@ int main(int argc, char** argv) {
     std::fputs(kUsage, stderr);
     return 2;
   }
-  const Speed speed{std::atof(argv[1]), std::chrono::milliseconds(std::atoi(argv[2]))};
+  const std::chrono::duration<double, std::milli> delay(std::atof(argv[2]));
+  const Speed speed{std::atof(argv[1]), std::chrono::duration_cast<Clock::duration>(delay)};
   if (speed.bytes_per_second <= 0) {
     std::fputs(kUsage, stderr);
     return 2;
