@@ -20,6 +20,10 @@ void ReadOracle::sent(TimePoint now, std::size_t from, std::uint64_t number,
   const auto* message = std::get_if<raft::Message>(&frame.body);
   if (message != nullptr && std::holds_alternative<raft::AppendReply>(message->body))
     words_[number] = {Word::Kind::follows, now};
+  if (const auto* ask = std::get_if<wire::ReadAsk>(&frame.body)) {
+    asks_[number] = {.key = {frame.from, ask->id}, .sent = now, .term = ask->term};
+    known_[from].asking.push_back(number);
+  }
   const auto* reply = std::get_if<wire::ReadReply>(&frame.body);
   // A leader that finds the answer to a forwarded read long names its index instead.
   const auto* piece = std::get_if<wire::Piece>(&frame.body);
@@ -28,11 +32,16 @@ void ReadOracle::sent(TimePoint now, std::size_t from, std::uint64_t number,
   if (!may_name_index && (reply == nullptr || !reply->granted)) return;
   // What it vouches for is settled after the step, which may have changed the voters.
   words_[number] = {Word::Kind::index, now};
-  known_[from].granted.push_back(number);
+  Grant& grant = known_[from].granted.emplace_back(number, std::nullopt);
+  if (reply != nullptr) grant.answers = {frame.to, reply->id};
 }
 
 void ReadOracle::arrived(TimePoint now, std::size_t from, std::size_t to, std::uint64_t number) {
   if (number >= words_.size()) return;
+  if (const auto ask = asks_.find(number); ask != asks_.end()) {
+    Ask& newest = known_[to].asked[ask->second.key];
+    if (newest.sent <= ask->second.sent) newest = ask->second;
+  }
   const Word& word = words_[number];
   if (word.kind == Word::Kind::follows) answer_arrived(now, from, to, word.of);
   if (word.kind == Word::Kind::index)
@@ -69,8 +78,24 @@ void ReadOracle::after_step(TimePoint now, std::size_t number, const raft::Core&
     count(now, number);
   }
   if (!leads) known.voters.clear();
-  for (const std::uint64_t frame : known.granted) words_[frame].of = known.confirmed;
-  known.granted.clear();
+  for (const std::uint64_t frame : std::exchange(known.asking, {}))
+    if (core.is_fenced()) asks_[frame].term = {};
+  for (const Grant& grant : std::exchange(known.granted, {}))
+    words_[grant.frame].of = std::max(
+        known.confirmed, grant.answers ? confirmed_by(*grant.answers, number, core) : TimePoint{});
+}
+
+TimePoint ReadOracle::confirmed_by(const AskKey& key, std::size_t number,
+                                   const raft::Core& core) const {
+  const Knowledge& known = known_[number];
+  const auto ask = known.asked.find(key);
+  if (ask == known.asked.end() || ask->second.term != core.term()) return {};
+  const auto is_party = [&](std::size_t voter) {
+    return voter == number || names_[voter] == key.first.value;
+  };
+  const bool is_quorum =
+      2 * std::ranges::count_if(known.voters, is_party) > std::ssize(known.voters);
+  return is_quorum ? ask->second.sent : TimePoint{};
 }
 
 void ReadOracle::judge(TimePoint now, std::size_t number, const Began& began, LogIndex applied) {

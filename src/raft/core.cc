@@ -61,9 +61,26 @@ void Core::propose(TimePoint now, std::vector<Proposal> proposals, Effects& out)
   state_->finish(out);
 }
 
-void Core::read(TimePoint now, RequestId id, Effects& out) {
+void Core::read(TimePoint now, RequestId id, Effects& out, const std::optional<Asker>& asker) {
   state_->begin(now);
-  state_->read(id, out);
+  state_->read(id, asker, out);
+  state_->finish(out);
+}
+
+void Core::limit_read_rounds(std::size_t most) {
+  CHECK(most > 0);
+  state_->rounds_max_ = most;
+}
+
+void Core::commit_awaited(TimePoint now, const NodeId& from, LogIndex index, Effects& out) {
+  state_->begin(now);
+  state_->on_commit_awaited(from, index);
+  state_->finish(out);
+}
+
+void Core::commit_reported(TimePoint now, const NodeId& from, Position at, Effects& out) {
+  state_->begin(now);
+  state_->on_commit_reported(from, at);
   state_->finish(out);
 }
 
@@ -184,6 +201,10 @@ bool Core::is_recovering() const {
 
 bool Core::is_fenced() const {
   return state_->is_fenced();
+}
+
+Term Core::term_for_reads() const {
+  return is_fenced() && !LOCKSTEP_BUG(fenced_asker_counted) ? Term{} : term();
 }
 
 std::optional<TimePoint> Core::leader_contact() const {

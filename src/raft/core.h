@@ -34,6 +34,10 @@
 
 namespace lockstep::raft {
 
+// A read round, or a request for a read index, overlaps the previous one only if that began at
+// least this long ago. On a fast network reads therefore still share their messages.
+inline constexpr Duration kReadSpacing = milliseconds(1);
+
 struct Options {
   NodeId self;
   Duration heartbeat_interval = milliseconds(50);
@@ -116,6 +120,13 @@ struct Refused {
   Refusal reason;
 };
 
+// A member that asks the leader for a read index, and its Core::term_for_reads() at some moment
+// after the reads began.
+struct Asker {
+  NodeId id;
+  Term term;
+};
+
 struct ReadGranted {
   RequestId id;
   LogIndex index;  // linearizable once this node has applied `index`
@@ -174,9 +185,18 @@ class Core {
   // Appends the commands as one write, in order; each is answered by one Accepted or Refused in
   // this call.
   void propose(TimePoint now, std::vector<Proposal> proposals, Effects& out);
-  // Asks for a linearizable read; answered now or later by one ReadGranted or Refused. Reads asked
-  // while a quorum round is under way share the next round.
-  void read(TimePoint now, RequestId id, Effects& out);
+  // Asks for a linearizable read; answered now or later by one ReadGranted or Refused. Reads that
+  // cannot start a quorum round at once share the next one. A read of `asker` needs no round if
+  // that member and this leader are a quorum.
+  void read(TimePoint now, RequestId id, Effects& out, const std::optional<Asker>& asker = {});
+  // How many read rounds may be under way at once; 1 until this is called.
+  void limit_read_rounds(std::size_t most);
+  // Member `from` waits for `index` to commit. The leader tells it of each commit up to there at
+  // once, instead of with the next append or heartbeat.
+  void commit_awaited(TimePoint now, const NodeId& from, LogIndex index, Effects& out);
+  // Node `from` says that the entry `at` is committed. A follower believes its leader, and commits
+  // up to there as soon as its log holds that entry.
+  void commit_reported(TimePoint now, const NodeId& from, Position at, Effects& out);
   // Adds, replaces (same id) or removes ONE member (4.1, with the own-term rule); answered by
   // Accepted or Refused now. `member` empty: removes `id`. A removed leader steps down once the
   // change is committed.
@@ -242,6 +262,9 @@ class Core {
   // This node was let in while it held nothing, and its log does not hold yet what it must hold
   // before it may vote (Recovered::fence).
   [[nodiscard]] bool is_fenced() const;
+  // The term that this node names when it asks for a read index, which promises that it has voted
+  // in no later one. Term 0 promises nothing: behind its fence, a node may have forgotten a vote.
+  [[nodiscard]] Term term_for_reads() const;
   // Follower: when a valid leader of the current term was last heard.
   [[nodiscard]] std::optional<TimePoint> leader_contact() const;
 

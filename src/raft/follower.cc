@@ -105,6 +105,23 @@ void Core::State::accept_entries(const Append& append, Effects& out) {
   matched_ = std::max({matched_, end, log_.base().index});
   set_commit(
       std::min(append.commit, LOCKSTEP_BUG(unmatched_committed) ? log_.last_index() : matched_));
+  commit_as_reported();
+}
+
+void Core::State::on_commit_reported(const NodeId& from, const Position& at) {
+  if (role_ != Role::follower || leader_ != from || at.index <= commit_) return;
+  reported_commit_ = at;
+  commit_as_reported();
+}
+
+// A log that holds a committed entry also holds the committed entries before it (log matching,
+// 3.5). Another entry at the same index proves nothing.
+void Core::State::commit_as_reported() {
+  if (!reported_commit_) return;
+  const Position at = *reported_commit_;
+  const std::optional<Term> held = log_.term_at(at.index);
+  if (held == at.term || (held && LOCKSTEP_BUG(reported_commit_unmatched))) set_commit(at.index);
+  if (at.index <= commit_) reported_commit_.reset();
 }
 
 LogIndex Core::State::acknowledged() const {

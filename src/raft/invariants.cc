@@ -52,7 +52,8 @@ void Core::State::check_role() const {
   CHECK(hard_durable());  // won by a vote of its own that counted
   CHECK(!ack_owed_);
   const Reads& reads = leading_->reads;
-  CHECK(reads.asked.empty() || reads.index <= commit_);
+  CHECK(reads.under_way.empty() ||
+        (reads.under_way.back().index <= commit_ && reads.under_way.back().number <= reads.round));
   for (const auto& [id, progress] : leading_->progress) {
     CHECK(id != options_.self);
     CHECK(progress.match() < progress.next());

@@ -2,6 +2,7 @@
 // role.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <vector>
@@ -13,13 +14,20 @@
 
 namespace lockstep::raft {
 
-// Linearizable reads (6.4): `waiting` shares the next round, `asked` the one under way. Bounded by
-// the host, which has to answer them.
+// A quorum round under way, and the reads that were asked before it began.
+struct ReadRound {
+  std::uint64_t number = 0;
+  LogIndex index;  // commit when it began
+  TimePoint began;
+  std::vector<RequestId> reads;
+};
+
+// Linearizable reads (6.4): `waiting` shares the next round. The reads are bounded by the host,
+// which has to answer them, and the rounds by Core::limit_read_rounds().
 struct Reads {
   std::vector<RequestId> waiting;
-  std::vector<RequestId> asked;
-  LogIndex index;           // commit when the round began
-  std::uint64_t round = 0;  // the newest; echoed by replies
+  std::deque<ReadRound> under_way;  // oldest first
+  std::uint64_t round = 0;          // the newest; echoed by replies
 };
 
 struct Transfer {

@@ -9,6 +9,7 @@
 // Invariants: match < next; base < next <= last + 1; with image, next = base + 1.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -50,6 +51,15 @@ class Progress {
   void want_notice() { notice_wanted_ = true; }
   bool take_notice() { return std::exchange(notice_wanted_, false); }
 
+  // A read at the member waits for `index` to commit.
+  void awaits(LogIndex index) { awaited_ = std::max(awaited_, index); }
+  // An append with this commit index has left. It says nothing of entries that were not sent.
+  void told(LogIndex commit) { told_ = std::min(commit, next_.prev()); }
+  // Whether the member waits for a commit, and an empty append would tell it of a new one.
+  [[nodiscard]] bool is_owed(LogIndex commit) const {
+    return replicating() && told_ < std::min({awaited_, commit, next_.prev()});
+  }
+
   // Entries [next, end) left, weighing `bytes` (none if end == next).
   void sent(TimePoint now, LogIndex end, std::uint64_t bytes);
   void alive(TimePoint now) { contact_ = now; }
@@ -82,6 +92,8 @@ class Progress {
 
   LogIndex match_;
   LogIndex next_;
+  LogIndex awaited_;
+  LogIndex told_;
   Feed feed_ = Feed::probe;
   bool probe_sent_ = false;
   bool notice_wanted_ = false;

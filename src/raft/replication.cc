@@ -33,7 +33,9 @@ void Core::State::on_append_reply(const Message& message, const AppendReply& rep
   const std::uint64_t round = reply.round <= leading_->reads.round ? reply.round : 0;
   // Sent before the member was let in, by the one that had its name before.
   if (round < progress.since() && !LOCKSTEP_BUG(ack_of_lost_disk)) return;
-  progress.heard(now_, round);
+  // A member that denies what it had acknowledged may also have forgotten a vote: see suspect().
+  const bool denies = !reply.success && reply.rejected <= progress.match();
+  progress.heard(now_, denies && !LOCKSTEP_BUG(lost_tail_ignored) ? 0 : round);
   if (!reply.success) {
     on_rejection(message.from, progress, reply, out);
   } else if (reply.match <= log_.last_index() &&
@@ -89,7 +91,7 @@ void Core::State::replicate_to(const NodeId& to, Progress& progress, Effects& ou
     send_entries(to, progress, out);
     silent = false;
   }
-  if (notice && silent) send_notice(to, progress, out);
+  if ((notice || progress.is_owed(commit_)) && silent) send_notice(to, progress, out);
 }
 
 void Core::State::send_entries(const NodeId& to, Progress& progress, Effects& out) {
@@ -102,6 +104,7 @@ void Core::State::send_entries(const NodeId& to, Progress& progress, Effects& ou
               .count = span.count,
               .entries = {}});
   progress.sent(now_, first + span.count, span.bytes);
+  progress.told(commit_);
 }
 
 void Core::State::send_notice(const NodeId& to, Progress& progress, Effects& out) {
@@ -120,10 +123,19 @@ void Core::State::send_notice(const NodeId& to, Progress& progress, Effects& out
               .count = 0,
               .entries = {}});
   if (progress.probing()) progress.sent(now_, progress.next(), 0);
+  progress.told(commit_);
 }
 
 void Core::State::notify_all() {
   for (auto& [id, progress] : leading_->progress) progress.want_notice();
+}
+
+void Core::State::on_commit_awaited(const NodeId& from, LogIndex index) {
+  if (!leading_) return;
+  const auto found = leading_->progress.find(from);
+  // A client may name any index, and one far ahead must not cost a message for every commit.
+  if (found != leading_->progress.end())
+    found->second.awaits(std::min(index, log_.last_index().next()));
 }
 
 void Core::State::advance_commit(Effects& out) {

@@ -23,6 +23,7 @@ void Core::State::become_follower(Term term, std::optional<NodeId> leader, Effec
     ack_owed_ = false;
     matched_ = {};
     round_seen_ = 0;
+    reported_commit_.reset();
     leader_contact_.reset();
     leader_alive_.reset();
     contradiction_.reset();

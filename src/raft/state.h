@@ -88,6 +88,8 @@ struct Core::State {
   void reject(const Position& at, Effects& out);
   void answer_leader(bool at_once, Effects& out);
   void pay_ack(Effects& out);
+  void on_commit_reported(const NodeId& from, const Position& at);
+  void commit_as_reported();
   // How far this node may say it matches the leader.
   [[nodiscard]] LogIndex acknowledged() const;
 
@@ -101,6 +103,7 @@ struct Core::State {
   void send_entries(const NodeId& to, Progress& progress, Effects& out);
   void send_notice(const NodeId& to, Progress& progress, Effects& out);
   void notify_all();
+  void on_commit_awaited(const NodeId& from, LogIndex index);
   void advance_commit(Effects& out);
   void set_commit(LogIndex commit);
   void check_quorum(Effects& out);
@@ -115,7 +118,11 @@ struct Core::State {
   [[nodiscard]] bool may_reach_base(const Position& hint) const;
 
   // --- reads.cc
-  void read(RequestId id, Effects& out);
+  void read(RequestId id, const std::optional<Asker>& asker, Effects& out);
+  [[nodiscard]] bool is_quorum_with(const Asker& asker) const;
+  // When the waiting reads may start their round; kNever while they wait for an event.
+  [[nodiscard]] TimePoint next_round_at() const;
+  [[nodiscard]] bool is_confirmed(std::uint64_t round) const;
   void start_round(Effects& out);
   void finish_round(Effects& out);
   void refuse_reads(Effects& out);
@@ -200,6 +207,7 @@ struct Core::State {
   NodeId matched_with_;           // that leader
   std::uint64_t round_seen_ = 0;  // of the newest message
   bool ack_owed_ = false;
+  std::optional<Position> reported_commit_;  // of an entry that this log does not hold yet
   // The leader of this term contradicts what is committed, again and again.
   struct Contradiction {
     TimePoint first;
@@ -208,6 +216,7 @@ struct Core::State {
   std::optional<Contradiction> contradiction_;
 
   std::optional<Leadership> leading_;  // engaged iff role_ is leader
+  std::size_t rounds_max_ = 1;
 
   // The state after the previous call, for finish() and the invariants.
   struct Before {

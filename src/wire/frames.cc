@@ -9,6 +9,7 @@
 //   18 Piece  19 PieceReply (wire/freight.h)
 //   20 ForwardDrop (wire/forward.h)
 //   21 SettleRequest  22 SettleReply  23 OpenStreams (wire/attempt.h)
+//   24 CommitAsk
 #include "wire/frames.h"
 
 #include "base/check.h"
@@ -44,14 +45,20 @@ enum class Type : std::uint8_t {
   settle_request = 21,
   settle_reply = 22,
   open_streams = 23,
+  commit_ask = 24,
 };
 
 Type type_of(const FrameBody& body) {
   return static_cast<Type>(body.index() + 1);
 }
-static_assert(std::variant_size_v<FrameBody> == static_cast<std::size_t>(Type::open_streams));
+static_assert(std::variant_size_v<FrameBody> == static_cast<std::size_t>(Type::commit_ask));
+
+bool has_commit(Type type, ClusterVersion version) {
+  return version >= kLatencyVersion && (type == Type::forward_reply || type == Type::read_reply);
+}
 
 ClusterVersion version_needed_by(const FrameBody& body) {
+  if (type_of(body) > Type::open_streams) return kLatencyVersion;
   const auto* const forward = std::get_if<Forward>(&body);
   const bool is_new = type_of(body) > Type::forward_drop ||
                       (forward != nullptr && forward->kind != ForwardKind::once);
@@ -110,7 +117,10 @@ struct BodyEncoder {
     out.u32(m.room.pages_max);
     out.u32(m.room.writes_max);
   }
-  void operator()(const ReadAsk& m) { out.u64(m.id); }
+  void operator()(const ReadAsk& m) {
+    out.u64(m.id);
+    if (version >= kLatencyVersion) out.u64(m.term.value);
+  }
   void operator()(const ReadReply& m) {
     out.u64(m.id);
     out.boolean(m.granted);
@@ -136,6 +146,7 @@ struct BodyEncoder {
   void operator()(const SettleRequest& m) { encode(out, m); }
   void operator()(const SettleReply& m) { encode(out, m); }
   void operator()(const OpenStreams& m) { encode(out, m); }
+  void operator()(const CommitAsk& m) { out.u64(m.index.value); }
 };
 
 bool decode(Decoder& in, JoinAsk& m) {
@@ -188,8 +199,14 @@ bool decode(Decoder& in, ProbeReply& m) {
   return in.ok() && are_names(m.api_addr, m.version);
 }
 
-bool decode(Decoder& in, ReadAsk& m) {
+bool decode(Decoder& in, ReadAsk& m, ClusterVersion version) {
   m.id = in.u64();
+  if (version >= kLatencyVersion) m.term.value = in.u64();
+  return in.ok();
+}
+
+bool decode(Decoder& in, CommitAsk& m) {
+  m.index.value = in.u64();
   return in.ok();
 }
 
@@ -250,7 +267,7 @@ bool decode_body(Decoder& in, Type type, Frame& frame) {
     case Type::probe_reply:
       return decode(in, frame.body.emplace<ProbeReply>());
     case Type::read_ask:
-      return decode(in, frame.body.emplace<ReadAsk>());
+      return decode(in, frame.body.emplace<ReadAsk>(), frame.version);
     case Type::read_reply:
       return decode(in, frame.body.emplace<ReadReply>());
     case Type::image_ask:
@@ -281,6 +298,8 @@ bool decode_body(Decoder& in, Type type, Frame& frame) {
       return decode(in, frame.body.emplace<SettleReply>());
     case Type::open_streams:
       return decode(in, frame.body.emplace<OpenStreams>());
+    case Type::commit_ask:
+      return decode(in, frame.body.emplace<CommitAsk>());
   }
   return false;
 }
@@ -339,6 +358,7 @@ Result<Frame> frame_from(Decoder in, ClusterVersion newest) {
   if (frame.to.value.empty() && needs_receiver(type)) {
     return fail(Errc::corrupt, "frame: no receiver");
   }
+  if (has_commit(type, frame.version)) frame.commit = raft::decode_position(in);
   if (!decode_body(in, type, frame) || frame.version < version_needed_by(frame.body))
     return fail(Errc::corrupt, "frame: bad body");
   if (!in.complete()) return fail(Errc::corrupt, "frame: trailing bytes");
@@ -351,6 +371,10 @@ bool is_handshake(const FrameBody& body) {
   const Type type = type_of(body);
   return type == Type::join_ask || type == Type::join_reply || type == Type::found_ask ||
          type == Type::found_reply;
+}
+
+bool reports_commit(const FrameBody& body, ClusterVersion version) {
+  return has_commit(type_of(body), version);
 }
 
 std::string encode_frame(const Frame& frame) {
@@ -367,6 +391,7 @@ std::string encode_frame(const Frame& frame) {
   out.string(frame.reply_to);
   raft::encode(out, frame.since);
   raft::encode(out, frame.to_since);
+  if (reports_commit(frame.body, frame.version)) raft::encode(out, frame.commit);
   std::visit(BodyEncoder{out, frame.version}, frame.body);
   return out.take();
 }

@@ -10,7 +10,9 @@
 // The first byte is the cluster version plus 7 (wire/cluster_version.h). Formats up to 7 are those
 // of release 0.1.0 and earlier, and are refused. Later formats keep this header, so that a node can
 // name the sender of a frame that it cannot read. Format 9 (cluster version 2) adds the frames of
-// wire/attempt.h, and a u8 ForwardKind before the body of a Forward.
+// wire/attempt.h, and a u8 ForwardKind before the body of a Forward. Format 10 (cluster version 3)
+// adds CommitAsk, the term of a ReadAsk, and Frame::commit before the body of a ForwardReply or
+// ReadReply.
 #pragma once
 
 #include <cstdint>
@@ -99,11 +101,18 @@ struct ProbeReply {
 // section 6.4 of the dissertation: the ask travels, the read stays local.) May be asked again.
 struct ReadAsk {
   std::uint64_t id = 0;
+  Term term{};  // raft::Core::term_for_reads(); 0 below kLatencyVersion
 };
 
 struct ReadReply {
   std::uint64_t id = 0;
   bool granted = false;  // false: the receiver does not lead (any more)
+  LogIndex index;
+};
+
+// "A read here waits for this index: tell me as soon as it is committed." The leader answers with
+// an append. If either is lost, the next heartbeat tells.
+struct CommitAsk {
   LogIndex index;
 };
 
@@ -126,10 +135,11 @@ struct FoundReply {
   VersionRange versions = {};  // that the sender supports
 };
 
-using FrameBody = std::variant<raft::Message, Forward, ForwardReply, JoinAsk, JoinReply, ProbeAsk,
-                               ProbeReply, ReadAsk, ReadReply, ImageAsk, ImageReply, LogAsk,
-                               LogReply, FoundAsk, FoundReply, HashAsk, HashReply, Piece,
-                               PieceReply, ForwardDrop, SettleRequest, SettleReply, OpenStreams>;
+using FrameBody =
+    std::variant<raft::Message, Forward, ForwardReply, JoinAsk, JoinReply, ProbeAsk, ProbeReply,
+                 ReadAsk, ReadReply, ImageAsk, ImageReply, LogAsk, LogReply, FoundAsk, FoundReply,
+                 HashAsk, HashReply, Piece, PieceReply, ForwardDrop, SettleRequest, SettleReply,
+                 OpenStreams, CommitAsk>;
 
 struct Frame {
   NodeId from;
@@ -146,7 +156,13 @@ struct Frame {
   raft::Position to_since{};
   // The cluster version whose format the frame has, at most kReleaseVersions.max.
   ClusterVersion version = kFirstVersion;
+  // The sender's newest committed entry if reports_commit(), and otherwise {0, 0}.
+  raft::Position commit{};
 };
+
+// Whether the frame carries Frame::commit. A read often follows these replies, and would otherwise
+// wait for a heartbeat to learn of the commit.
+bool reports_commit(const FrameBody& body, ClusterVersion version);
 
 // Whether this is a request or reply of joining or bootstrapping. These are always sent in the
 // format of the first version, because sender and receiver do not share a cluster version yet.

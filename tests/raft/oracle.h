@@ -21,6 +21,8 @@ class Oracle {
   // State machine safety: whoever commits an index commits the same entry. `term`: of the node.
   void committed(const NodeId& node, const Entry& entry, Term term);
   void read_asked(RequestId id) { reads_[id] = highest_commit(); }
+  // A read that began earlier, when `committed` was the highest commit.
+  void read_asked(RequestId id, LogIndex committed) { reads_[id] = committed; }
   // Linearizable: sees at least what anybody had committed when the read was asked.
   void read_granted(RequestId id, LogIndex index);
 

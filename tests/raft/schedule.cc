@@ -36,7 +36,8 @@ Temper draw_temper(Rng& rng, Focus focus) {
   t.cut = rng.below(3);
   t.change = rng.below(3) == 0 ? rng.between(1, 8) : 0;
   t.transfer = rng.below(2);
-  const bool churn = focus == Focus::membership;
+  const bool churn = focus == Focus::membership || (focus == Focus::reads && rng.chance(1, 2));
+  if (focus == Focus::reads) t.read = rng.between(15, 40);
   if (churn) t.change = rng.between(3, 12);
   const bool unstable = churn || rng.below(2) == 0;
   t.elect = unstable ? rng.between(1, 12) : 0;
@@ -61,7 +62,10 @@ Options draw_options(Rng& rng) {
 class Schedule {
  public:
   Schedule(std::uint64_t seed, Focus focus)
-      : rng_(seed), temper_(draw_temper(rng_, focus)), cluster_(draw_options(rng_), seed) {
+      : focus_(focus),
+        rng_(seed),
+        temper_(draw_temper(rng_, focus)),
+        cluster_(draw_options(rng_), seed) {
     const std::uint64_t founders = rng_.between(3, 5);
     std::vector<std::string> names;
     for (std::uint64_t i = 0; i < 5; ++i) {
@@ -122,7 +126,7 @@ class Schedule {
     if (is(temper_.persist)) return static_cast<void>(cluster_.persist(any_node()));
     if (is(temper_.deadline)) return wake_one();
     if (is(temper_.propose)) return propose();
-    if (is(temper_.read)) return read();
+    if (is(temper_.read)) return focus_ == Focus::reads ? read_anywhere() : read();
     if (is(temper_.crash)) return crash();
     if (is(temper_.restart)) return restart(any_node());
     if (is(temper_.cut)) return toggle_cut();
@@ -194,6 +198,41 @@ class Schedule {
     if (!cluster_.host(id).core) return;
     cluster_.oracle().read_asked(++request_);
     cluster_.step(id, [&](Core& core, Effects& out) { core.read(cluster_.now(), request_, out); });
+  }
+
+  // Requests for a read index and reports of commits are kept, and arrive at any time and any
+  // number of times, even at a node that they were not meant for.
+  void read_anywhere() {
+    const NodeId& id = rng_.chance(1, 2) ? likely_leader() : any_node();
+    Core* const there = cluster_.host(id).core.get();
+    if (there == nullptr) return;
+    there->limit_read_rounds(3);
+    cluster_.advance(kReadSpacing / 2);
+    const TimePoint now = cluster_.now();
+    switch (rng_.below(6)) {
+      case 0:
+        return read();
+      case 1:
+        asks_.push_back({{id, there->term_for_reads()}, cluster_.oracle().highest_commit()});
+        reports_.emplace_back(id, Position{there->commit(), *there->term_at(there->commit())});
+        return;
+      case 2:
+        return cluster_.step(id, [&](Core& core, Effects& out) {
+          if (reports_.empty()) return;
+          const auto& [from, at] = reports_[rng_.below(reports_.size())];
+          core.commit_reported(now, from, at, out);
+        });
+      case 3:
+        return cluster_.step(id, [&](Core& core, Effects& out) {
+          core.commit_awaited(now, any_node(), core.last_index(), out);
+        });
+      default:
+        if (asks_.empty()) return;
+        const Ask& ask = rng_.chance(1, 2) ? asks_.back() : asks_[rng_.below(asks_.size())];
+        cluster_.oracle().read_asked(++request_, ask.committed);
+        cluster_.step(id,
+                      [&](Core& core, Effects& out) { core.read(now, request_, out, ask.asker); });
+    }
   }
 
   void crash() {
@@ -358,6 +397,13 @@ class Schedule {
     return true;
   }
 
+  struct Ask {
+    Asker asker;
+    LogIndex committed;  // when its reads began
+  };
+  const Focus focus_;
+  std::vector<Ask> asks_;
+  std::vector<std::pair<NodeId, Position>> reports_;
   Rng rng_;
   Temper temper_;
   Cluster cluster_;

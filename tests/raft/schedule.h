@@ -20,7 +20,8 @@ struct ScheduleResult {
 
 // `membership`: members come and go all the time; otherwise in a third of the schedules.
 // `images`: logs are compacted all the time; otherwise in a quarter of the schedules.
-enum class Focus { anything, membership, images };
+// `reads`: rounds overlap, and other members ask for read indexes and hear of commits.
+enum class Focus { anything, membership, images, reads };
 
 ScheduleResult run_schedule(std::uint64_t seed, std::uint64_t steps, Focus focus);
 

@@ -46,6 +46,10 @@ TEST(Schedule, keeps_every_promise_while_logs_are_compacted) {
   expect_promises_kept(Focus::images);
 }
 
+TEST(Schedule, keeps_every_promise_while_followers_read_and_rounds_overlap) {
+  expect_promises_kept(Focus::reads);
+}
+
 TEST(Schedule, same_seed_gives_the_same_life) {
   const ScheduleResult first = run_schedule(7, kSteps, Focus::anything);
   const ScheduleResult second = run_schedule(7, kSteps, Focus::anything);
@@ -86,6 +90,10 @@ INSTANTIATE_TEST_SUITE_P(
                     Hunt{bug_named("stale_vote_counted")}, Hunt{bug_named("pre_vote_frees_vote")},
                     Hunt{bug_named("read_without_quorum")},
                     Hunt{bug_named("read_before_own_commit")},
+                    Hunt{bug_named("ask_confirms_round"), Focus::reads},
+                    Hunt{bug_named("asker_term_ignored"), Focus::reads},
+                    Hunt{bug_named("ask_before_own_commit"), Focus::reads},
+                    Hunt{bug_named("two_of_five_confirm"), Focus::reads},
                     Hunt{bug_named("change_before_own_commit"), Focus::membership},
                     Hunt{bug_named("config_on_commit_only"), Focus::membership},
                     Hunt{bug_named("learner_counted"), Focus::membership}),

@@ -22,6 +22,7 @@ RC_GTEST_PROP(Frames, decode_inverts_encode, ()) {
   RC_ASSERT(decoded.has_value());
   RC_ASSERT(decoded->from == frame.from);
   RC_ASSERT(decoded->to == frame.to);
+  RC_ASSERT(decoded->commit == frame.commit);
   RC_ASSERT(decoded->body.index() == frame.body.index());
   RC_ASSERT(encode_frame(*decoded) == bytes);
 }
@@ -172,16 +173,45 @@ TEST(Frames, a_frame_of_release_0_1_0_is_refused_and_its_sender_named) {
       << decoded.error().text;
 }
 
-TEST(Frames, a_frame_of_version_2_is_refused_by_a_binary_that_supports_only_version_1) {
+TEST(Frames, a_frame_of_version_3_is_refused_by_a_binary_that_supports_only_version_2) {
   Frame frame{{"a"}, {}, ProbeAsk{}, "h:1"};
   EXPECT_EQ(decode_frame(encode_frame(frame), kReleaseVersions.max).value().version, kFirstVersion);
   frame.version = kReleaseVersions.max;
   const std::string bytes = encode_frame(frame);
   EXPECT_EQ(decode_frame(bytes, kReleaseVersions.max).value().version, kReleaseVersions.max);
-  const auto decoded = decode_frame(bytes, kFirstVersion);
+  const auto decoded = decode_frame(bytes, kAttemptsVersion);
   ASSERT_FALSE(decoded);
-  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 uses cluster version 2"))
+  EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 uses cluster version 3"))
       << decoded.error().text;
+}
+
+TEST(Frames, version_3_adds_the_term_of_a_read_ask_and_the_commit_of_replies) {
+  constexpr std::size_t kHeaderBytes = 64;
+  const auto u64 = [](char low) { return low + std::string(7, '\0'); };
+  const auto body = [](FrameBody sent, ClusterVersion version) {
+    const Frame frame{.from = {"a"},
+                      .to = {"b"},
+                      .body = std::move(sent),
+                      .version = version,
+                      .commit = {{7}, {2}}};
+    return encode_frame(frame).substr(kHeaderBytes);
+  };
+  const ReadAsk ask{.id = 5, .term = {3}};
+  EXPECT_EQ(body(ask, kAttemptsVersion), u64(5));
+  EXPECT_EQ(body(ask, kLatencyVersion), u64(5) + u64(3));
+  const ReadReply reply{.id = 5, .granted = true, .index = {6}};
+  EXPECT_EQ(body(reply, kAttemptsVersion), u64(5) + '\1' + u64(6));
+  EXPECT_EQ(body(reply, kLatencyVersion), u64(7) + u64(2) + body(reply, kAttemptsVersion));
+  EXPECT_EQ(body(ForwardReply{}, kLatencyVersion),
+            u64(7) + u64(2) + body(ForwardReply{}, kAttemptsVersion));
+  EXPECT_EQ(body(CommitAsk{{9}}, kLatencyVersion), u64(9));
+}
+
+TEST(Frames, a_commit_ask_is_refused_below_version_3) {
+  std::string bytes =
+      encode_frame({.from = {"a"}, .to = {"b"}, .body = CommitAsk{}, .version = kLatencyVersion});
+  --bytes[0];
+  EXPECT_FALSE(decode_frame(bytes));
 }
 
 TEST(Frames, found_reply_keeps_every_field) {

@@ -125,7 +125,7 @@ inline raft::Membership any_membership() {
 inline FrameBody any_bulk(std::uint64_t id) {
   switch (*rc::gen::inRange(0, 6)) {
     case 0:
-      return ReadAsk{id};
+      return ReadAsk{.id = id, .term = {any_u64()}};
     case 1: {
       const bool granted = *rc::gen::arbitrary<bool>();
       return ReadReply{.id = id, .granted = granted, .index = {any_u64()}};
@@ -194,7 +194,8 @@ inline OpenStreams any_open_streams() {
 inline FrameBody any_body(const NodeId& from, const NodeId& to, ClusterVersion version) {
   const auto id = *rc::gen::arbitrary<std::uint64_t>();
   const bool has_attempts = version >= kAttemptsVersion;
-  switch (*rc::gen::resize(rc::kNominalSize, rc::gen::inRange(0, has_attempts ? 21 : 18))) {
+  const int kinds = (has_attempts ? 21 : 18) + (version >= kLatencyVersion ? 1 : 0);
+  switch (*rc::gen::resize(rc::kNominalSize, rc::gen::inRange(0, kinds))) {
     case 0: {
       Forward m;
       m.id = id;
@@ -296,6 +297,8 @@ inline FrameBody any_body(const NodeId& from, const NodeId& to, ClusterVersion v
       return SettleReply{.id = id, .last = {any_u64()}};
     case 20:
       return any_open_streams();
+    case 21:
+      return CommitAsk{.index = {any_u64()}};
     default:
       return any_message(from, to);
   }
@@ -307,6 +310,7 @@ inline Frame any_frame() {
   frame.to_since = any_position();
   frame.version = *rc::gen::inRange(kFirstVersion, kReleaseVersions.max + 1);
   frame.body = any_body(frame.from, frame.to, frame.version);
+  if (reports_commit(frame.body, frame.version)) frame.commit = any_position();
   return frame;
 }
 

@@ -34,6 +34,8 @@ constexpr Tunable<std::uint64_t> kDeferredBytesMax{"raft_deferred_bytes", std::u
 // The executor stops at 32 unapplied entries, and should have work while these replicate.
 constexpr Tunable<std::size_t> kDeferredEntriesMax{"raft_deferred_entries", 16};
 constexpr Tunable<Duration> kDeferralMax{"raft_deferral_timeout", milliseconds(2)};
+// With raft::kReadSpacing, this limit delays no read up to a round trip of 32 ms.
+constexpr Tunable<std::size_t> kReadOverlapMax{"read_index_overlap", 32};
 
 }  // namespace
 
@@ -152,8 +154,34 @@ void Consensus::write_to_log(raft::Write write) {
   writer_.add(std::move(write));
 }
 
-void Consensus::read(raft::RequestId id) {
-  step([&](TimePoint now, raft::Effects& out) { core_.read(now, id, out); });
+void Consensus::read(raft::RequestId id, const std::optional<raft::Asker>& asker) {
+  core_.limit_read_rounds(read_overlap());
+  step([&](TimePoint now, raft::Effects& out) { core_.read(now, id, out, asker); });
+}
+
+std::size_t Consensus::read_overlap() const {
+  return cluster_version() >= wire::kLatencyVersion ? kReadOverlapMax() : 1;
+}
+
+void Consensus::await_commit(LogIndex index) {
+  const auto leader = core_.leader();
+  if (index <= core_.commit() || !leader || *leader == self_) return;
+  // The last request covers the indexes before its own, unless that is beyond the leader's log.
+  const bool is_covered =
+      index == awaited_.index || (index < awaited_.index && awaited_.index <= core_.last_index());
+  if ((is_covered && awaited_.term == core_.term()) || cluster_version() < wire::kLatencyVersion)
+    return;
+  awaited_ = {index, core_.term()};
+  post(*leader, wire::CommitAsk{index});
+}
+
+void Consensus::commit_awaited(const NodeId& from, LogIndex index) {
+  step([&](TimePoint now, raft::Effects& out) { core_.commit_awaited(now, from, index, out); });
+}
+
+void Consensus::commit_reported(const NodeId& from, raft::Position at) {
+  if (at.index <= core_.commit()) return;
+  step([&](TimePoint now, raft::Effects& out) { core_.commit_reported(now, from, at, out); });
 }
 
 void Consensus::change_membership(raft::RequestId id, const NodeId& node,

@@ -88,7 +88,15 @@ class Consensus {
   // them, until a proposal without this call or flush_deferred(), and at most for 2 ms.
   void defer_next_proposal() { defers_next_ = true; }
   void flush_deferred();
-  void read(raft::RequestId id);
+  void read(raft::RequestId id, const std::optional<raft::Asker>& asker = {});
+  // How many read rounds, or requests for a read index, may be under way at once.
+  [[nodiscard]] std::size_t read_overlap() const;
+  // A read waits for `index`. Unless it is known to be committed, the leader is asked to say so as
+  // soon as it is.
+  void await_commit(LogIndex index);
+  // See the functions of raft::Core with these names.
+  void commit_awaited(const NodeId& from, LogIndex index);
+  void commit_reported(const NodeId& from, raft::Position at);
   void change_membership(raft::RequestId id, const NodeId& node,
                          std::optional<raft::Member> member);
   void name_cluster(raft::RequestId id, ClusterId cluster);
@@ -189,7 +197,8 @@ class Consensus {
   DeferredEntries deferred_;
   env::TimerId deferral_timer_;
   bool defers_next_ = false;
-  unsigned holds_ = 0;  // ElectionHolds that are there
+  raft::Position awaited_;  // The index and term of the last wire::CommitAsk.
+  unsigned holds_ = 0;      // ElectionHolds that are there
   std::optional<TimePoint> disk_busy_since_;
   const std::uint64_t fetches_max_;  // per follower
   // Reads of old entries under way, per follower: bounded, what exceeds it is dropped and asked for

@@ -123,6 +123,8 @@ void Consensus::post_to(const std::string& address, const NodeId& to, wire::Fram
                     .since = since_,
                     .to_since = member == nullptr ? raft::Position{} : member->since,
                     .version = version};
+  if (wire::reports_commit(frame.body, version))
+    frame.commit = {core_.commit(), core_.term_at(core_.commit()).value_or(Term{})};
   if (load && freight_.takes(to, load->track, load->bytes))
     return freight_.send(to, load->track, wire::encode_frame_in_parts(std::move(frame)),
                          load->label);

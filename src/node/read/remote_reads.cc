@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "base/bugs.h"
 #include "base/instruments.h"
@@ -27,10 +28,25 @@ void RemoteReads::ask(TimePoint deadline, IndexFn done) {
   if (!consensus_.core().leader()) return done(fail(Errc::no_leader, "leader not found"));
   if (waiting_.size() + asked_.size() >= kWaitingMax())
     return done(fail(Errc::busy, "too many reads are waiting"));
+  // An ask that is under way was sent before this read began: it proves nothing for it.
+  if (!asked_.empty() && LOCKSTEP_BUG(read_joins_sent_ask))
+    return asked_.push_back({deadline, std::move(done), last_id_});
   waiting_.push_back({deadline, std::move(done)});
-  // The ask that is under way was sent before this read began: it proves nothing for it.
-  if (asked_.empty()) send();
+  send_if_due();
   asker_.start();
+}
+
+void RemoteReads::send_if_due() {
+  if (waiting_.empty()) return;
+  if (asked_.empty()) return send();
+  if (last_id_ - asked_.front().ask + 1 >= consensus_.read_overlap()) return;
+  const TimePoint due = sent_at_ + raft::kReadSpacing;
+  if (due <= env_.clock.now()) return send();
+  if (std::exchange(will_send_, true)) return;
+  env_.turns.at(due, life_.guard([this] {
+    will_send_ = false;
+    send_if_due();
+  }));
 }
 
 void RemoteReads::send() {
@@ -41,20 +57,32 @@ void RemoteReads::send() {
     return;
   }
   ++last_id_;
-  asked_ = std::exchange(waiting_, {});
+  for (Waiting& each : waiting_) asked_.push_back({each.deadline, std::move(each.done), last_id_});
+  waiting_.clear();
   leader_ = *leader;
-  consensus_.post(leader_, wire::ReadAsk{last_id_});
+  sent_at_ = env_.clock.now();
+  post_last_ask();
 }
 
+void RemoteReads::post_last_ask() {
+  consensus_.post(leader_,
+                  wire::ReadAsk{.id = last_id_, .term = consensus_.core().term_for_reads()});
+}
+
+// The answer to an ask also serves the reads of earlier asks, whose answers may be lost.
 void RemoteReads::on_reply(const NodeId& from, const wire::ReadReply& reply) {
-  const bool late = reply.id != last_id_ && !LOCKSTEP_BUG(late_index_believed);
   if (asked_.empty() || from != leader_) return;
-  if (late) {
+  const bool late = reply.id < asked_.front().ask || reply.id > last_id_;
+  if (late && !LOCKSTEP_BUG(late_index_believed)) {
     LOCKSTEP_DEFENCE(read_late_index_dropped);
     return;
   }
-  auto answered = std::exchange(asked_, {});
-  if (!waiting_.empty()) send();
+  std::vector<Waiting> answered;
+  while (!asked_.empty() && (late || asked_.front().ask <= reply.id)) {
+    answered.push_back(std::move(asked_.front()));
+    asked_.pop_front();
+  }
+  send_if_due();
   env::in_slices(env_.turns, std::move(answered), life_.guard([reply](Waiting each) {
     if (!reply.granted) return each.done(fail(Errc::not_leader, "not leader"));
     each.done(reply.index);
@@ -73,11 +101,8 @@ void RemoteReads::status_changed() {
 void RemoteReads::look_after() {
   expire();
   if (asked_.empty() && waiting_.empty()) return asker_.stop();
-  if (asked_.empty()) {
-    send();
-  } else {
-    consensus_.post(leader_, wire::ReadAsk{last_id_});
-  }
+  if (!asked_.empty()) post_last_ask();
+  send_if_due();
 }
 
 void RemoteReads::expire() {

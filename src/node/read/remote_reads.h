@@ -1,10 +1,11 @@
-// RemoteReads: a follower's side of linearizable reads. It asks the leader for a quorum round and
-// is told the index to wait for; one ask serves all reads that came before it was sent.
+// RemoteReads: a follower's side of linearizable reads. It asks the leader for the index to wait
+// for. An ask serves all reads that began before it was first sent, and no others. Up to
+// Consensus::read_overlap() asks are under way at once.
 #pragma once
 
 #include <cstdint>
+#include <deque>
 #include <functional>
-#include <vector>
 
 #include "env/env.h"
 #include "node/common/lifeline.h"
@@ -33,8 +34,11 @@ class RemoteReads {
   struct Waiting {
     TimePoint deadline;
     IndexFn done;
+    std::uint64_t ask = 0;  // The ID of the first ask that was sent after the read began.
   };
+  void send_if_due();
   void send();
+  void post_last_ask();
   void look_after();
   void expire();
 
@@ -42,10 +46,12 @@ class RemoteReads {
   Consensus& consensus_;
   const std::function<void(IndexFn)> ask_here_;
   std::uint64_t last_id_;
-  std::vector<Waiting> waiting_;  // for the next ask
-  std::vector<Waiting> asked_;    // for the answer to last_id_
-  NodeId leader_;                 // whom it was sent to
-  Ticker asker_;                  // while reads wait
+  std::deque<Waiting> waiting_;  // for the next ask
+  std::deque<Waiting> asked_;    // for an answer, in the order of their asks
+  NodeId leader_;                // whom those were sent to
+  TimePoint sent_at_{};          // of last_id_, for the first time
+  bool will_send_ = false;       // when raft::kReadSpacing has passed
+  Ticker asker_;                 // while reads wait
   Lifeline life_;
 };
 
