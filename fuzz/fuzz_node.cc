@@ -106,6 +106,7 @@ class Story {
     if ((who & 16) != 0) frame.since = kFarAhead;
     if ((who & 32) != 0) frame.to_since = kFarAhead;
     if ((who & 64) != 0) frame.version = wire::kAttemptsVersion;
+    if ((who & 128) != 0) frame.version = wire::kLatencyVersion;
     std::string bytes = wire::encode_frame(frame);
     bytes.resize(Listening::header_bytes(frame));
     bytes[1] = static_cast<char>(type);

@@ -90,7 +90,10 @@ struct FrameText {
             {{"answer", kAnswers.at(static_cast<std::size_t>(m.answer))}, {"reason", m.reason}}};
   }
   MessageText operator()(const wire::ReadAsk& m) const {
-    return {"ReadIndex", {{"request", m.id}}};
+    return {"ReadIndex", {{"request", m.id}, {"term", m.term.value}}};
+  }
+  MessageText operator()(const wire::CommitAsk& m) const {
+    return {"AwaitCommit", {{"index", m.index.value}}};
   }
   MessageText operator()(const wire::ReadReply& m) const {
     return {"ReadIndexReply",

@@ -67,6 +67,7 @@ struct Node::State::FrameVisitor {
     node.reads.on_ask(from, ask);
   }
   void operator()(wire::ReadReply& reply) { node.reads.on_reply(from, reply); }
+  void operator()(wire::CommitAsk& ask) { node.consensus.commit_awaited(from, ask.index); }
   void operator()(wire::ImageAsk& ask) {
     // What may be wrong is given to nobody.
     if (node.out_of_service()) return;
@@ -190,6 +191,7 @@ void Node::State::heed(wire::Frame& frame, bool same) {
     if (!std::holds_alternative<wire::JoinAsk>(frame.body)) return;
   }
   if (doorkeeper.is_for_successor()) return;
+  if (same) consensus.commit_reported(frame.from, frame.commit);
   std::visit(FrameVisitor{*this, frame.from, frame.reply_to, frame.cluster}, frame.body);
 }
 

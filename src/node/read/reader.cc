@@ -63,10 +63,10 @@ void ReadGate::ask_index(Duration wait, IndexFn done) {
   remote_.ask(env_.clock.now() + wait, std::move(done));
 }
 
-void ReadGate::ask_core(IndexFn done) {
+void ReadGate::ask_core(IndexFn done, const std::optional<raft::Asker>& asker) {
   const raft::RequestId id = ++last_id_;
   asked_.emplace(id, std::move(done));
-  consensus_.read(id);
+  consensus_.read(id, asker);
 }
 
 void ReadGate::granted(const raft::ReadGranted& granted) {
@@ -81,11 +81,12 @@ void ReadGate::refused(const raft::Refused& refused) {
 
 void ReadGate::on_ask(const NodeId& from, const wire::ReadAsk& ask) {
   if (asked_.size() >= kAskedMax()) return;  // As if lost: it is asked again.
-  ask_core([this, from, id = ask.id](Result<LogIndex> index) {
+  auto reply = [this, from, id = ask.id](Result<LogIndex> index) {
     consensus_.post(
         from, wire::ReadReply{
                   .id = id, .granted = index.has_value(), .index = index.value_or(LogIndex{})});
-  });
+  };
+  ask_core(std::move(reply), raft::Asker{from, ask.term});
 }
 
 // The entry only fixes a point in the order; the rows are read here, once that point is applied.

@@ -41,7 +41,7 @@ class ReadGate {
  private:
   using IndexFn = std::move_only_function<void(Result<LogIndex>)>;
   void linearizable(std::string command, Duration wait, ReadTerms terms, AnswerFn done);
-  void ask_core(IndexFn done);
+  void ask_core(IndexFn done, const std::optional<raft::Asker>& asker = {});
   void strong(std::string command, ReadTerms terms, AnswerFn done);
 
   env::Env env_;

@@ -160,6 +160,7 @@ void Applier::when_applied(LogIndex index, TimePoint deadline,
                            std::move_only_function<void(bool)> task) {
   if (index <= applied_ || LOCKSTEP_BUG(read_before_applied)) return task(true);
   waiters_.emplace(index, Waiter{deadline, std::move(task)});
+  consensus_.await_commit(index);
   sweeper_.start();
   poke();
 }

@@ -97,6 +97,7 @@
 {"read_fast_path_steps", 20, 4'000},
 {"read_fast_path_timeout", milliseconds(2), milliseconds(50)},
 {"read_last_worker_timeout", milliseconds(10), milliseconds(100)},
+{"read_index_overlap", 1, 3},
 {"read_index_queue", 1, 8},
 {"read_index_remote_queue", 1, 8},
 {"read_index_resend_interval", milliseconds(10), milliseconds(300)},
