@@ -88,6 +88,15 @@ TEST_F(ImageFetcherTest, files_that_are_no_database_are_refused) {
   EXPECT_EQ(world_.log.count("not a Lockstep database"), 1);
 }
 
+TEST_F(ImageFetcherTest, head_is_accepted_although_it_was_asked_for_again_meanwhile) {
+  fetcher_->fetch(NodeId{"b"}, LogIndex{1});
+  while (asks_.size() < 3) turns_.run_next();
+  fetcher_->on_reply(
+      NodeId{"b"},
+      {.id = asks_.at(0).id, .session = 1, .kind = wire::ImageReply::Kind::head, .head = head()});
+  EXPECT_EQ(world_.log.count("receiving the snapshot"), 1);
+}
+
 // Seed 310000080: the answer to a reminder was taken for a sign of life, and for nothing else.
 TEST_F(ImageFetcherTest,
        sender_is_reminded_while_pieces_are_late_and_may_say_that_they_never_come) {

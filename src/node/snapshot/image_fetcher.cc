@@ -7,6 +7,8 @@
 #include "base/check.h"
 #include "base/hash.h"
 #include "base/instruments.h"
+#include "node/common/settings.h"
+#include "node/snapshot/fetch_window.h"
 #include "node/snapshot/image_pieces.h"
 #include "node/snapshot/staging.h"
 #include "wire/compression.h"
@@ -14,7 +16,6 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Tunable<std::size_t> kWindow{"snapshot_window_chunks", 8};  // pieces under way
 constexpr Tunable<Duration> kFetchAgainAfter{"snapshot_request_timeout", seconds(1)};
 // Silence is counted in checks, because a process that was paused finds the responses waiting.
 constexpr Tunable<Duration> kSilenceMax{"snapshot_silence_timeout", seconds(10)};
@@ -50,6 +51,7 @@ struct ImageFetcher::Piece {
   bool asked = false;      // and not yet answered
   unsigned tries = 0;      // answers that were of no use
   TimePoint asked_at{};
+  FetchWindow::Mark mark{};     // of its first ask
   std::uint64_t first_ask = 0;  // see Attempt::asks
   std::uint64_t last_ask = 0;
 };
@@ -61,6 +63,7 @@ struct ImageFetcher::Attempt {
   std::uint64_t head_id = 0;
   std::uint64_t session = 0;
   std::optional<Fetched> image;
+  std::optional<FetchWindow> window;  // with the image
   std::shared_ptr<Staging> staging;
   sql::ImagePart part = sql::ImagePart::main;
   std::uint64_t offset = 0;  // of the next piece to start
@@ -104,12 +107,14 @@ void ImageFetcher::fetch(const NodeId& from, LogIndex least) {
   attempt_->from = from;
   attempt_->least = least;
   attempt_->heard_at = env_.clock.now();
+  // Every ask for the head has this ID. Otherwise an answer that takes longer than the pause
+  // between two asks would never be accepted.
+  attempt_->head_id = ++last_id_;
   ask_for_head();
   watcher_.start();
 }
 
 void ImageFetcher::ask_for_head() {
-  attempt_->head_id = ++last_id_;
   attempt_->asked_at = env_.clock.now();
   post_(attempt_->from, wire::ImageAsk{.id = attempt_->head_id, .least = attempt_->least});
 }
@@ -145,6 +150,9 @@ void ImageFetcher::on_head(const wire::ImageReply& reply) {
                  "receiving the snapshot at index " + to_string(label->state.index) +
                      " from node " + attempt_->from.value);
   attempt_->session = reply.session;
+  // A sender of an earlier release drops the asks of a large window.
+  const bool may_grow = version_of(*membership) >= wire::kLatencyVersion;
+  attempt_->window.emplace(options_.piece_bytes, may_grow ? options_.election_timeout : Duration{});
   attempt_->image = Fetched{*label, std::move(*membership)};
   attempt_->staging = std::make_shared<Staging>(env_.disk);
   env::run_on(
@@ -160,7 +168,7 @@ void ImageFetcher::on_head(const wire::ImageReply& reply) {
 void ImageFetcher::pump() {
   Attempt& a = *attempt_;
   const auto& label = a.image->label;
-  while (a.pieces.size() < kWindow()) {
+  while (a.pieces.size() < a.window->chunks()) {
     const std::uint64_t size = a.part == sql::ImagePart::main ? label.main_bytes : label.wal_bytes;
     if (a.offset >= size) {
       if (a.part == sql::ImagePart::wal) break;
@@ -198,7 +206,10 @@ void ImageFetcher::start(Piece piece) {
 void ImageFetcher::ask(std::uint64_t id) {
   Piece& piece = attempt_->pieces.at(id);
   piece.last_ask = ++attempt_->asks;
-  if (!std::exchange(piece.asked, true)) piece.first_ask = piece.last_ask;
+  if (!std::exchange(piece.asked, true)) {
+    piece.first_ask = piece.last_ask;
+    piece.mark = attempt_->window->mark(env_.clock.now());
+  }
   piece.asked_at = attempt_->asked_at = env_.clock.now();
   post_(attempt_->from, wire::ImageAsk{.id = id,
                                        .session = attempt_->session,
@@ -212,6 +223,7 @@ void ImageFetcher::ask(std::uint64_t id) {
 void ImageFetcher::on_piece(std::uint64_t id, wire::ImageReply reply) {
   Piece& piece = attempt_->pieces.at(id);
   piece.asked = false;
+  attempt_->window->arrived(env_.clock.now(), piece.mark, reply.data.size());
   attempt_->answered = std::max(attempt_->answered, piece.first_ask);
   auto finished = guard([this, id](Result<bool> whole) {
     if (!whole) return stored(id, false, std::unexpected(std::move(whole).error()));

@@ -1,7 +1,7 @@
-// ImageFetcher: pulls an image from another node into the staging files, piece by piece, a few at a
-// time. Pieces may be lost and asked for again; what stands in the staging files from an earlier
-// attempt, or in this node's own database, is not sent again if it is the same. So an attempt that
-// is cut costs nothing, and a node that is only a little behind fetches only a little.
+// ImageFetcher: pulls an image from another node into the staging files, piece by piece, a window
+// at a time. Pieces may be lost and asked for again; what stands in the staging files from an
+// earlier attempt, or in this node's own database, is not sent again if it is the same. So an
+// attempt that is cut costs nothing, and a node that is only a little behind fetches only a little.
 //
 // An image that cannot be right (an impossible label, a piece that never unpacks, files that are no
 // database) is refused before anything is given up for it, and its sender is left alone for a
@@ -31,6 +31,7 @@ class ImageFetcher {
   struct Options {
     std::uint32_t run = 0;          // differs per start of this node
     std::uint32_t piece_bytes = 0;  // a multiple of the page size, at most kImagePieceBytes
+    Duration election_timeout{};    // see FetchWindow
   };
   struct Fetched {
     sql::ImageLabel label;

@@ -12,8 +12,8 @@
 namespace lockstep::node {
 namespace {
 
-constexpr Tunable<unsigned> kJobsMax{"snapshot_sender_jobs",
-                                     32};  // what exceeds it is dropped, and asked for again
+// The largest windows of four receivers. What exceeds it is dropped, and asked for again.
+constexpr Tunable<unsigned> kJobsMax{"snapshot_sender_jobs", 256};
 constexpr Tunable<std::size_t> kAsksWaitingMax{"snapshot_waiting_receivers", 64};
 constexpr std::size_t kLoggedReceiversMax = 64;
 constexpr Tunable<Duration> kPinWatchInterval{"snapshot_idle_check_interval", seconds(1)};
