@@ -116,7 +116,10 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       images(env, run_number(rng), options.held_log_bytes_min, consensus, snapshotter, *database,
              on_failure()),
       fetcher(
-          env, {.run = run_number(rng), .piece_bytes = options.image_piece_bytes},
+          env,
+          {.run = run_number(rng),
+           .piece_bytes = options.image_piece_bytes,
+           .election_timeout = options.raft.election_timeout},
           [this](const NodeId& to, wire::FrameBody body) { consensus.post(to, std::move(body)); },
           [this](auto fetched) {
             if (!failed) installer.fetched(std::move(fetched));

@@ -47,7 +47,10 @@ Repair::Repair(env::Env env, const NodeOptions& options)
       newest_version_(options.versions.max),
       peers_are_given_(options.recover_members.has_value()),
       fetcher_(
-          env, {.run = run_, .piece_bytes = options.image_piece_bytes},
+          env,
+          {.run = run_,
+           .piece_bytes = options.image_piece_bytes,
+           .election_timeout = options.raft.election_timeout},
           [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
           [this](auto fetched) { image_fetched(std::move(fetched)); }),
       freight_(
