@@ -10,6 +10,7 @@ namespace lockstep::sim {
 namespace {
 
 constexpr std::size_t kMachinesMax = 64;
+constexpr std::int64_t kFarthest = 1'000;
 
 }  // namespace
 
@@ -20,6 +21,9 @@ SimNetwork::SimNetwork(EventQueue& queue, Trace& trace, Rng rng, Options options
       late_(rng.derive("late")),
       options_(options),
       links_(kMachinesMax * kMachinesMax) {
+  Rng distances = rng.derive("distances");
+  for (Link& each : links_)
+    each.distance = static_cast<std::int64_t>(distances.between(0, kFarthest));
   if (options_.bytes_per_second_max == 0) return;
   Rng speeds = rng.derive("speeds");
   for (Link& each : links_)
@@ -110,7 +114,8 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
     return;
   }
   if (way.clogged_until > queue_.now()) trace_.count(Sign::clogged_frame);
-  TimePoint when = through(way, frame->size()) + draw_delay();
+  TimePoint when = through(way, frame->size()) + draw_delay() +
+                   options_.round_trip_max / 2 * way.distance / kFarthest;
   if (options_.in_order) when = std::max(when, way.last_delivery);
   way.last_delivery = std::max(way.last_delivery, when);
   way.bytes += frame->size();
@@ -169,6 +174,12 @@ void SimNetwork::heal(bool calm) {
   options_.double_per_10k = 0;
   options_.late_per_10k = 0;
   options_.straggler_per_10k = 0;
+  options_.round_trip_max = {};
+}
+
+void SimNetwork::set_round_trip(Duration round_trip) {
+  options_.round_trip_max = round_trip;
+  for (Link& each : links_) each.distance = kFarthest;
 }
 
 }  // namespace lockstep::sim

@@ -25,6 +25,8 @@ class SimNetwork {
   struct Options {
     Duration delay_min = microseconds(100);
     Duration delay_max = milliseconds(2);
+    // Each link also has a constant delay of its own, drawn up to half of this in each direction.
+    Duration round_trip_max{};
     unsigned straggler_per_10k = 50;  // frames that take up to straggler_max
     Duration straggler_max = milliseconds(100);
     unsigned loss_per_10k = 0;
@@ -68,10 +70,13 @@ class SimNetwork {
   void split(std::uint64_t left);
   // Frames sent over the link before `until` leave at `until`.
   void clog(std::size_t from, std::size_t to, TimePoint until);
-  // All links whole, nothing clogged; loss, doubling, stragglers and slowness end too if `calm`.
+  // All links whole, nothing clogged; loss, doubling, stragglers, slowness and the links' own
+  // delays end too if `calm`.
   void heal(bool calm);
   // For frames to come; links keep their speed.
   void set_options(const Options& options) { options_ = options; }
+  // For scenarios: gives every link half of this as its own delay.
+  void set_round_trip(Duration round_trip);
   void reseed(std::uint64_t salt) {
     rng_ = rng_.derive("reseed", salt);
     late_ = late_.derive("reseed", salt);
@@ -83,6 +88,7 @@ class SimNetwork {
  private:
   struct Link {
     bool cut = false;
+    std::int64_t distance = 0;  // Its own delay, in thousandths of the longest.
     TimePoint clogged_until{};
     std::uint64_t bytes_per_second = 0;
     TimePoint free_at{};  // a slow link has carried what it was given
