@@ -183,6 +183,13 @@ void draw_speed(Rng rng, Swarm& swarm) {
   swarm.long_write_bytes = carried * 2;
 }
 
+// An election takes two round trips, so the nodes are no farther apart than their timeouts allow.
+void draw_distances(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 6)) return;
+  swarm.network.round_trip_max = std::min<Duration>(pick(rng, {10, 60, 100}) * milliseconds(1),
+                                                    swarm.node.raft.election_timeout / 3);
+}
+
 void draw_clients(Rng rng, Swarm& swarm) {
   swarm.clients = rng.between(1, 8);
   swarm.keys = rng.between(1, 5);
@@ -348,6 +355,7 @@ Swarm draw_swarm(Rng rng) {
   draw_executor(rng.derive("executor"), swarm);
   draw_clients(rng.derive("clients"), swarm);
   draw_speed(rng.derive("speed"), swarm);
+  draw_distances(rng.derive("distances"), swarm);
   Rng evolution = rng.derive("evolution");
   if (evolution.chance(1, 3)) swarm.acts[static_cast<std::size_t>(Act::evolve)] = 40;
   swarm.reopens = evolution.chance(1, 4);

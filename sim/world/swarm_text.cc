@@ -130,7 +130,7 @@ std::string describe(const Swarm& swarm) {
   const node::NodeOptions& node = swarm.node;
   return fmt::format(
       "cluster: nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
-      "network: delay {} to {} ms; messages {:g}% lost, {:g}% duplicated, {:g}% late; {}{}\n"
+      "network: delay {} to {} ms; messages {:g}% lost, {:g}% duplicated, {:g}% late; {}{}{}\n"
       "timing: sync up to {} ms, {:g}% of disk operations preempted for up to {} ms, "
       "election timeout {} ms, heartbeat {} ms\n"
       "limits: message {} B, log segment {} B, batch {} entries or {} B, snapshot every {} "
@@ -147,6 +147,9 @@ std::string describe(const Swarm& swarm) {
       swarm.network.bytes_per_second_max == 0
           ? ""
           : fmt::format(", bandwidth from {} B/s", swarm.network.bytes_per_second_min),
+      swarm.network.round_trip_max == Duration::zero()
+          ? ""
+          : fmt::format(", round trips up to {} ms", ms(swarm.network.round_trip_max)),
       ms(swarm.disk_speed.sync_max), swarm.lanes.pauses_per_1k / 10.0, ms(swarm.lanes.pause_max),
       ms(node.raft.election_timeout), ms(node.raft.heartbeat_interval), node.raft.message_bytes_max,
       node.log.segment_bytes, node.batch_entries_max, node.batch_bytes_max,
@@ -160,7 +163,9 @@ std::string describe(const Swarm& swarm) {
           (swarm.hrana_clients ? "\nHrana clients: on" : "") +
           (swarm.concurrent_transactions ? "\nconcurrent transactions: on" : "") +
           (swarm.switches_transaction_mode ? "\ntransaction mode: switched during the run" : "") +
-          (swarm.node.versions.max == wire::kFirstVersion ? "\ncluster version: 1" : "") +
+          (swarm.node.versions.max < wire::kReleaseVersions.max
+               ? fmt::format("\ncluster version: {}", swarm.node.versions.max)
+               : "") +
           describe_tunables(swarm));
 }
 

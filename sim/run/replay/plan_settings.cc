@@ -136,6 +136,7 @@ class Settings {
     SimNetwork::Options& n = s.network;
     time("delay/delay_min", n.delay_min);
     time("delay/delay_max", n.delay_max);
+    time("link_round_trip_max", n.round_trip_max);
     flag("in_order", n.in_order);
     number("stragglers/stragglers_per_10k", n.straggler_per_10k, 0, 10'000);
     time("straggler_max", n.straggler_max);
