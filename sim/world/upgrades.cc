@@ -23,6 +23,10 @@ std::map<std::string, std::string> all_files(SimDisk& disk) {
   return files;
 }
 
+wire::VersionRange draw_earlier_release(const Rng& rng) {
+  return rng.derive("earlier release").chance(1, 2) ? kPreviousRelease : kFirstRelease;
+}
+
 }  // namespace
 
 void draw_versions(Rng rng, Swarm& swarm) {
@@ -30,9 +34,10 @@ void draw_versions(Rng rng, Swarm& swarm) {
   unsigned& raises = swarm.faults[static_cast<std::size_t>(Fault::raise_version)];
   const auto others = std::ranges::count_if(swarm.faults, [](unsigned each) { return each > 0; }) -
                       (swaps > 0 ? 1 : 0) - (raises > 0 ? 1 : 0);
-  // An upgrade seed spends most of its time at version 1, and most swarms draw one of these faults.
+  // An upgrade seed spends most of its time at an old version, and most swarms draw one of these
+  // faults.
   if (others > 0 && !rng.chance(1, 4)) swaps = raises = 0;
-  if (swaps + raises == 0 && rng.chance(1, 10)) swarm.node.versions = kPreviousRelease;
+  if (swaps + raises == 0 && rng.chance(1, 10)) swarm.node.versions = draw_earlier_release(rng);
 }
 
 Upgrades::Upgrades(World& world)
@@ -40,9 +45,9 @@ Upgrades::Upgrades(World& world)
       rng_(world.rng().derive("upgrades")),
       operates_(world.swarm().draws(Fault::replace_binary) ||
                 world.swarm().draws(Fault::raise_version)),
+      earlier_(draw_earlier_release(rng_)),
       oracle_(world.violations(), world.swarm().machines()),
-      binaries_(world.swarm().machines(),
-                operates_ ? kPreviousRelease : world.swarm().node.versions),
+      binaries_(world.swarm().machines(), operates_ ? earlier_ : world.swarm().node.versions),
       started_(world.swarm().machines(), {0, 0}) {
   if (!operates_ || !rng_.chance(1, 3)) return;
   for (wire::VersionRange& binary : binaries_)
@@ -71,7 +76,7 @@ void Upgrades::correct_later(std::size_t machine) {
 
 void Upgrades::swap_binary() {
   const std::size_t machine = rng_.below(binaries_.size());
-  restart_on(machine, binaries_[machine] == kPreviousRelease ? kThisRelease : kPreviousRelease);
+  restart_on(machine, binaries_[machine] == earlier_ ? kThisRelease : earlier_);
 }
 
 void Upgrades::attempt_raise(TimePoint until) {
@@ -80,7 +85,7 @@ void Upgrades::attempt_raise(TimePoint until) {
 
 void Upgrades::upgrade_next(TimePoint until) {
   if (world_.now() >= until) return;
-  const auto outdated = std::ranges::find(binaries_, kPreviousRelease);
+  const auto outdated = std::ranges::find(binaries_, earlier_);
   if (outdated == binaries_.end()) {
     raise_at_leader();
     if (rng_.chance(1, 3)) world_.queue().after(draw_delay(kRaceWindow), [this] { swap_binary(); });
@@ -88,7 +93,7 @@ void Upgrades::upgrade_next(TimePoint until) {
   }
   restart_on(static_cast<std::size_t>(outdated - binaries_.begin()), kThisRelease);
   // An impatient operator does not wait for the last node to come back.
-  if (std::ranges::count(binaries_, kPreviousRelease) == 0 && rng_.chance(1, 3)) raise_at_leader();
+  if (std::ranges::count(binaries_, earlier_) == 0 && rng_.chance(1, 3)) raise_at_leader();
   const Swarm& swarm = world_.swarm();
   world_.queue().after(swarm.restart_max + draw_delay(4 * swarm.node.raft.election_timeout),
                        [this, until] { upgrade_next(until); });

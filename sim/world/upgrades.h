@@ -1,10 +1,11 @@
 // Upgrades: which binary each machine of a World runs, and the operator who replaces binaries and
-// raises the cluster version. A binary is this release or the previous one, which is played by this
-// code limited to cluster version 1 (wire/cluster_version.h).
+// raises the cluster version. A binary is this release or an earlier one, which is played by this
+// code limited to that release's cluster versions (wire/cluster_version.h). A run has one earlier
+// release: the previous one, or the first that had a cluster version.
 //
 // The operator is careless: it also raises the version of a mixed cluster, and downgrades a node
-// during or after a raise. Once version 2 is in any log, it upgrades every node that runs the
-// previous release within kCorrectionMax, because such a node cannot take part any more.
+// during or after a raise. Once a log holds a version that the earlier release lacks, it upgrades
+// every node of that release within kCorrectionMax, because such a node cannot take part any more.
 #pragma once
 
 #include <cstddef>
@@ -21,11 +22,12 @@ namespace lockstep::sim {
 class World;
 struct Swarm;
 
-inline constexpr wire::VersionRange kPreviousRelease{.min = 1, .max = 1};
+inline constexpr wire::VersionRange kFirstRelease{.min = 1, .max = 1};
+inline constexpr wire::VersionRange kPreviousRelease{.min = 1, .max = 2};
 inline constexpr wire::VersionRange kThisRelease = wire::kReleaseVersions;
 
 // Decides which cluster versions a seed exercises, once the rest of its swarm is drawn. Most seeds
-// run this release only, some the previous one only, and some keep their upgrade faults.
+// run this release only, some an earlier one only, and some keep their upgrade faults.
 void draw_versions(Rng rng, Swarm& swarm);
 
 class Upgrades {
@@ -65,7 +67,8 @@ class Upgrades {
 
   World& world_;
   Rng rng_;
-  const bool operates_;  // the swarm has upgrade faults
+  const bool operates_;               // the swarm has upgrade faults
+  const wire::VersionRange earlier_;  // the release that those faults upgrade from
   VersionOracle oracle_;
   std::vector<wire::VersionRange> binaries_;
   std::vector<wire::VersionRange> started_;  // of each machine's last process; {0, 0}: none yet

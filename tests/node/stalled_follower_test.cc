@@ -109,7 +109,8 @@ TEST_P(StalledFollower, stays_ready_while_the_leader_applies_nothing_either) {
 }
 
 INSTANTIATE_TEST_SUITE_P(ClusterVersions, StalledFollower,
-                         testing::Values(wire::kFirstVersion, wire::kAttemptsVersion));
+                         testing::Values(wire::kFirstVersion, wire::kAttemptsVersion,
+                                         wire::kLatencyVersion));
 
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -201,7 +201,7 @@ TEST_F(ForwardedRequests, requests_end_after_five_seconds_without_a_leader) {
 }
 
 TEST_F(ForwardedRequests, at_version_1_a_lost_reply_is_an_unknown_outcome) {
-  start(kPreviousRelease);
+  start(kFirstRelease);
   EXPECT_EQ(lose_reply("/db/execute", kIncrement),
             R"(200 {"results":[],"error":"leadership lost while committing log"})");
   expect_counter(1);

@@ -25,7 +25,7 @@ class UpgradeScenario : public MemberDrama {
   }
   // Three nodes of this release at the first version, led by n1.
   void start_upgraded() {
-    start_with({kPreviousRelease, kThisRelease, kThisRelease});
+    start_with({kFirstRelease, kThisRelease, kThisRelease});
     settle();
     replace(0, kThisRelease);
     settle();
@@ -59,9 +59,9 @@ class UpgradeScenario : public MemberDrama {
 };
 
 TEST_F(UpgradeScenario, binaries_go_up_and_down_until_the_version_is_raised) {
-  start_with({kPreviousRelease, kPreviousRelease, kPreviousRelease});
+  start_with({kFirstRelease, kFirstRelease, kFirstRelease});
   settle();
-  for (const wire::VersionRange binary : {kThisRelease, kPreviousRelease, kThisRelease}) {
+  for (const wire::VersionRange binary : {kThisRelease, kFirstRelease, kThisRelease}) {
     for (std::size_t i = 0; i < 3; ++i) {
       replace(i, binary);
       ASSERT_TRUE(set_up(*world, seconds(10))) << violation();
@@ -83,14 +83,36 @@ TEST_F(UpgradeScenario, binaries_go_up_and_down_until_the_version_is_raised) {
   EXPECT_EQ(violation(), "");
 }
 
+TEST_F(UpgradeScenario, the_previous_release_can_come_back_until_version_3) {
+  start_with({kPreviousRelease, kPreviousRelease, kPreviousRelease});
+  settle();
+  for (const wire::VersionRange binary : {kThisRelease, kPreviousRelease, kThisRelease}) {
+    for (std::size_t i = 0; i < 3; ++i) {
+      EXPECT_EQ(version(i), 2U);
+      replace(i, binary);
+      ASSERT_TRUE(set_up(*world, seconds(10))) << violation();
+      settle();
+      if (i < 2) {
+        EXPECT_TRUE(raise(3).contains("supports only versions 1 to 2")) << *raised_;
+      }
+    }
+  }
+  EXPECT_EQ(raise(3), "");
+  settle();
+  replace(2, kPreviousRelease);
+  EXPECT_FALSE(runs(2));
+  EXPECT_TRUE(log_.contains("at cluster version 3, but this binary supports only versions 1 to 2"));
+  EXPECT_EQ(violation(), "");
+}
+
 TEST_F(UpgradeScenario, a_raise_needs_the_confirmation_of_every_member) {
   start_upgraded();
-  replace(2, kPreviousRelease);
+  replace(2, kFirstRelease);
   settle();
   EXPECT_TRUE(raise(2).contains("node n3 supports only version 1.")) << *raised_;
   replace(2, kThisRelease);
   settle();
-  EXPECT_TRUE(raise(3).contains("node n1 supports only versions 1 to 2")) << *raised_;
+  EXPECT_TRUE(raise(4).contains("node n1 supports only versions 1 to 3")) << *raised_;
   world->crash(2, {}, std::nullopt);
   EXPECT_TRUE(raise(2).contains("no response from n3")) << *raised_;
   EXPECT_EQ(version(0), 1u);
@@ -100,7 +122,7 @@ TEST_F(UpgradeScenario, an_old_binary_refuses_a_directory_of_a_raised_version) {
   start_upgraded();
   ASSERT_EQ(raise(2), "");
   settle();
-  replace(2, kPreviousRelease);
+  replace(2, kFirstRelease);
   EXPECT_FALSE(runs(2));
   EXPECT_TRUE(log_.contains("is at cluster version 2, but this binary supports only version 1"));
   EXPECT_EQ(violation(), "");
@@ -109,7 +131,7 @@ TEST_F(UpgradeScenario, an_old_binary_refuses_a_directory_of_a_raised_version) {
 }
 
 TEST_F(UpgradeScenario, a_binary_that_dropped_the_version_refuses_the_directory) {
-  start_with({kPreviousRelease});
+  start_with({kFirstRelease});
   settle();
   replace(0, {2, 2});
   EXPECT_FALSE(runs(0));
@@ -123,7 +145,7 @@ TEST_F(UpgradeScenario, a_node_downgraded_during_a_raise_does_not_store_it) {
   ASSERT_TRUE(until([this] { return version(0) == 2; }));
   // Without n2 the raise stays uncommitted, so the leader sends it in frames that n3 can read.
   world->crash(1, {}, milliseconds(200));
-  replace(2, kPreviousRelease);
+  replace(2, kFirstRelease);
   world->run_for(seconds(3));
   EXPECT_EQ(raised_, "");
   EXPECT_EQ(version(2), 1u);
@@ -171,16 +193,16 @@ TEST_F(UpgradeScenario, other_changes_and_a_forced_recovery_keep_the_version_and
   settle();
   EXPECT_NE(status(0).cluster, before);
   for (std::size_t i = 0; i < 3; ++i)
-    EXPECT_EQ(status(i).settings, (node::ClusterSettings{.version = 2,
+    EXPECT_EQ(status(i).settings, (node::ClusterSettings{.version = 3,
                                                          .foreign_keys = true,
                                                          .concurrent_transactions = true,
                                                          .stream_foreign_keys = true}));
 }
 
 TEST_F(UpgradeScenario, a_node_that_lacks_the_version_cannot_join) {
-  start_with({kThisRelease, kPreviousRelease});
+  start_with({kThisRelease, kFirstRelease});
   ASSERT_TRUE(until([this] {
-    return status(1).waits_for.contains("is at version 2, but node n2 supports only version 1");
+    return status(1).waits_for.contains("is at version 3, but node n2 supports only version 1");
   })) << status(1).waits_for;
   EXPECT_EQ(core(0).membership().members.size(), 1u);
   replace(1, kThisRelease);
@@ -188,13 +210,13 @@ TEST_F(UpgradeScenario, a_node_that_lacks_the_version_cannot_join) {
 }
 
 TEST_F(UpgradeScenario, a_new_cluster_starts_at_the_highest_common_version) {
-  start_with({kThisRelease, kPreviousRelease, kThisRelease}, true);
+  start_with({kThisRelease, kFirstRelease, kThisRelease}, true);
   settle();
   EXPECT_EQ(version(0), 1u);
   start_with({kThisRelease, {2, 2}, kThisRelease}, true);
   settle();
   EXPECT_EQ(version(0), 2u);
-  start_with({kPreviousRelease, {2, 2}}, true);
+  start_with({kFirstRelease, {2, 2}}, true);
   world->run_for(seconds(3));
   EXPECT_TRUE(status(0).waits_for.contains("supports only cluster version 2"))
       << status(0).waits_for;
@@ -202,7 +224,7 @@ TEST_F(UpgradeScenario, a_new_cluster_starts_at_the_highest_common_version) {
 
 TEST_F(UpgradeScenario, bug_version_ignored_at_join_is_found) {
   const BugOn bug(bug_named("version_ignored_at_join"));
-  start_with({kThisRelease, kPreviousRelease});
+  start_with({kThisRelease, kFirstRelease});
   world->run_for(seconds(5));
   EXPECT_TRUE(violation().contains("unsupported cluster version")) << violation();
 }
@@ -210,7 +232,7 @@ TEST_F(UpgradeScenario, bug_version_ignored_at_join_is_found) {
 TEST_F(UpgradeScenario, bug_version_raised_unconfirmed_is_found) {
   const BugOn bug(bug_named("version_raised_unconfirmed"));
   start_upgraded();
-  replace(2, kPreviousRelease);
+  replace(2, kFirstRelease);
   world->crash(2, {}, std::nullopt);
   raise(2);
   EXPECT_TRUE(violation().contains("invalid cluster version change")) << violation();
