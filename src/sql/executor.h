@@ -24,9 +24,13 @@
 
 namespace lockstep::sql {
 
+struct BatchedStatement;
+
 struct WriteRequest {
   std::string_view command;  // A stamped wire::Command.
   Demand* demand = nullptr;  // Ending it cancels the request. May be null.
+  // If set, the command is a stream's (sql/stream/batched_statement.h). Its result is then empty.
+  BatchedStatement* statement = nullptr;
 };
 
 struct ExecutedBatch {

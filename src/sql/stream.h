@@ -166,6 +166,10 @@ struct StreamWork {
   std::optional<CommandResult> remember = {};  // Is stored with the key, in the same entry.
   bool stores_fence = false;                   // The fence's key is stored, and not looked for.
   bool is_observed = false;                    // See StreamProgress::observed.
+  // The statements are the rest of the key's request, after this many. If the job ends outside a
+  // transaction, has not rolled one back, and has short outcomes, it stores those with the key and
+  // commits, despite `keeps_writer` (sql/idempotency/stored_outcomes.h).
+  std::optional<std::uint32_t> ends_request = {};
 };
 
 struct ExecutedStatement {

@@ -1,13 +1,28 @@
 #include "api/hrana/commit_analysis.h"
 
+#include <algorithm>
 #include <ranges>
+#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "sql/util/sql_text.h"
 #include "wire/command.h"
 
 namespace lockstep::api::hrana {
+namespace {
+
+// This bounds the work on the event loop. It is part of the format, because a chain that has stored
+// its outcomes must be a chain for every later release.
+constexpr std::size_t kChainLengthMax = 1024;
+
+bool is_chained(const Condition& condition, std::size_t step) {
+  if (step == 0) return condition.kind == Condition::Kind::all && condition.operands.empty();
+  return condition.kind == Condition::Kind::ok && condition.step == step - 1;
+}
+
+}  // namespace
 
 bool may_commit(const Pipeline& pipeline, bool in_transaction) {
   bool is_protected = in_transaction;
@@ -40,6 +55,36 @@ bool ends_transaction(const Pipeline& pipeline) {
       return is_commit_or_rollback(control_of(operation.steps.back()));
   }
   return false;
+}
+
+std::size_t chain_length(const Pipeline& pipeline) {
+  using enum Operation::Kind;
+  const std::span operations(pipeline.operations);
+  if (pipeline.uses_stored_sql || operations.empty() || operations.size() > kChainLengthMax)
+    return 0;
+  const Operation& first = operations.front();
+  if ((first.kind != execute && first.kind != batch) || first.steps.size() > kChainLengthMax)
+    return 0;
+  for (std::size_t i = 0; i < first.steps.size(); ++i)
+    if (!is_chained(first.steps[i].condition, i)) return 0;
+  const auto has_no_statement = [](const Operation& later) {
+    return later.kind == get_autocommit || later.kind == close;
+  };
+  return std::ranges::all_of(operations.subspan(1), has_no_statement) ? first.steps.size() : 0;
+}
+
+Pipeline outline_of(const Pipeline& pipeline) {
+  Pipeline outline{.endpoint = pipeline.endpoint};
+  if (chain_length(pipeline) == 0) return outline;
+  for (const Operation& operation : pipeline.operations) {
+    std::vector<Step>& steps = outline.operations.emplace_back(operation.kind).steps;
+    for (const Step& step : operation.steps)
+      steps.push_back({.command = {},
+                       .wants_rows = step.wants_rows,
+                       .condition = step.condition,
+                       .has_update_or_delete = step.has_update_or_delete});
+  }
+  return outline;
 }
 
 sql::TransactionControl control_of(const Step& step) {

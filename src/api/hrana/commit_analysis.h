@@ -1,5 +1,8 @@
-// Tells from the text of a request what it could do to its transaction. Pure; any thread.
+// Tells from the text of a request what it could do to its transaction, and what its key can store.
+// Pure; any thread.
 #pragma once
+
+#include <cstddef>
 
 #include "api/hrana/pipeline.h"
 #include "sql/stream/transaction_control.h"
@@ -13,6 +16,15 @@ namespace lockstep::api::hrana {
 // Whether the client regards its transaction as over once it has sent the pipeline: it closes the
 // stream, or its last statement is COMMIT or ROLLBACK.
 [[nodiscard]] bool ends_transaction(const Pipeline& pipeline);
+
+// A chain is a pipeline whose response follows from the outcomes of its statements alone. It has
+// one `execute`, or one batch in which each step runs only if the one before has succeeded, and
+// then nothing but `get_autocommit` and `close`. Returns its number of statements, or 0 if it is
+// none.
+[[nodiscard]] std::size_t chain_length(const Pipeline& pipeline);
+
+// What repeated_response() needs of a pipeline. It copies no command.
+[[nodiscard]] Pipeline outline_of(const Pipeline& pipeline);
 
 // Returns `none` for a stored text that is not resolved.
 [[nodiscard]] sql::TransactionControl control_of(const Step& step);

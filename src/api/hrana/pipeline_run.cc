@@ -23,6 +23,7 @@
 #include "base/instruments.h"
 #include "base/no_memory.h"
 #include "node/stream/streams.h"
+#include "sql/idempotency/stored_outcomes.h"
 #include "sql/util/script.h"
 #include "sql/util/sql_text.h"
 #include "wire/command.h"
@@ -115,6 +116,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   [[nodiscard]] bool is_autocommit() const {
     return ended_while_closed_ || streams_.is_autocommit(stream_);
   }
+
+  // Otherwise the result is short, and a later statement or a repeated request relies on it.
+  [[nodiscard]] bool may_refuse_result() const { return !has_run_ahead_ && !has_stored_outcomes_; }
 
   // A callback that keeps this object alive, and does nothing once the handler is gone. A run
   // waits for one such callback at a time.
@@ -225,6 +229,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   void on_reply(node::StatementReply reply) {
     using Kind = node::StreamError::Kind;
     has_run_ahead_ = streams_.has_run_ahead(stream_);
+    has_stored_outcomes_ = has_key_ && streams_.has_stored_outcomes(stream_);
     if (std::exchange(ends_transaction_, false) && !streams_.is_open(stream_))
       ended_while_closed_ = true;
     if (is_autocommit()) loss_ = Loss::none;
@@ -239,19 +244,19 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       if (weight >= kOffloadBytes()) discard(std::move(*reply));
       return continue_sequence();
     }
-    if (step().wants_rows && !budget_.begin_rendering(weight) && !has_run_ahead_) {
+    if (step().wants_rows && !budget_.begin_rendering(weight) && may_refuse_result()) {
       discard(std::move(*reply));
       return record(std::unexpected(no_memory_for_result()));
     }
     ResultFormat format{
         .wants_rows = step().wants_rows,
         .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes)};
-    if (has_run_ahead_) format.bytes_max = SIZE_MAX;
+    if (!may_refuse_result()) format.bytes_max = SIZE_MAX;
     format.updates_or_deletes = step().updates_or_deletes();
     format.has_exact_text = options_.bytes;
     if (pipeline_.endpoint == Endpoint::cursor) format.cursor_step = steps_.size();
     auto render = [outcome = std::move(*reply), format,
-                   must_succeed = has_run_ahead_]() -> Rendered {
+                   must_succeed = !may_refuse_result()]() -> Rendered {
       if (must_succeed) return render_result(outcome, format).value();
       std::optional<std::string> json;
       if (!if_there_is_memory([&] { json = render_result(outcome, format); }))
@@ -276,9 +281,10 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   // Adds the outcome of the current step or operation to the response, and goes on.
   void record(Rendered result) {
-    if (result && !budget_.grow(body_.size(), result->size()) && !has_run_ahead_)
+    if (result && !budget_.grow(body_.size(), result->size()) && may_refuse_result())
       result = std::unexpected(no_memory_for_result());
-    if (!result && !budget_.grow(body_.size(), result.error().message.size()))
+    if (!result && !budget_.grow(body_.size(), result.error().message.size()) &&
+        !has_stored_outcomes_)
       result.error().message.resize(kShortResultBytes);
     if (operation().kind == Operation::Kind::batch) {
       steps_.push_back(result ? StepOutcome::ok : StepOutcome::error);
@@ -308,11 +314,15 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (!pipeline_.closes()) baton = issue_baton();
     const bool is_long =
         body_.size() >= kOffloadBytes() || exchange_->request.body.size() >= kOffloadBytes();
+    const bool needs_results = has_key_ && !has_stored_outcomes_;
     // The operations are destroyed with this function, on a worker if they are many.
+    std::vector<Operation> operations =
+        std::exchange(pipeline_.operations,
+                      needs_results ? outline_of(pipeline_).operations : std::vector<Operation>());
     auto join = [body = std::move(body_), head = response_head(pipeline_.endpoint, baton),
-                 operations = std::move(pipeline_.operations), has_key = has_key_]() mutable {
+                 operations = std::move(operations), needs_results]() mutable {
       Finished finished{.body = body.take(head), .results = {}};
-      if (has_key) finished.results = finished.body.substr(head.size());
+      if (needs_results) finished.results = finished.body.substr(head.size());
       return finished;
     };
     work_then(context_, is_long, std::move(join), then(&PipelineRun::end_request));
@@ -344,7 +354,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     }
     budget_.release();
     exchange_->responder.answer(!end          ? error_response(note_error(end.error()))
-                                : is_repeated ? repeated_response(pipeline_.endpoint, **end)
+                                : is_repeated ? repeated_response(pipeline_, options_, **end)
                                               : finished_response(std::move(response_)));
   }
 
@@ -370,7 +380,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   std::vector<StepOutcome> steps_;  // Those of the current batch that are done.
   std::shared_ptr<SequenceReader> sequence_;
   Predictor predictor_;
-  bool has_run_ahead_ = false;  // The next statement has run, because the last one succeeded.
+  bool has_run_ahead_ = false;        // The next statement has run, because the last one succeeded.
+  bool has_stored_outcomes_ = false;  // See Streams::has_stored_outcomes().
 
   std::shared_ptr<ResultParts> parts_;  // Only for the last statement.
   ResponseBody body_;
@@ -378,19 +389,69 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   ResponseBudget budget_{context_.options};
 };
 
+// Returns nullopt for a step that was skipped.
+std::optional<Rendered> render_stored(const sql::StoredOutcomes& stored, std::size_t step,
+                                      const ResultFormat& format) {
+  if (step < stored.earlier_statements) return render_result({}, format).value();
+  if (step - stored.earlier_statements >= stored.outcomes.size()) return std::nullopt;
+  const sql::StatementOutcome& outcome = stored.outcomes[step - stored.earlier_statements];
+  if (const auto* const error = std::get_if<sql::SqlError>(&outcome.result.outcome))
+    return Rendered(
+        std::unexpected(failure_of({node::StreamError::Kind::sql, error->text, error->code})));
+  return render_result(outcome, format).value();
+}
+
+// The chain has used the writer, and has left no transaction open.
+ResponseBody render_chain(const Pipeline& pipeline, const ClientOptions& options,
+                          const sql::StoredOutcomes& stored) {
+  ResponseBody body(pipeline.endpoint);
+  const Operation& first = pipeline.operations.front();
+  const bool is_batch = first.kind == Operation::Kind::batch;
+  if (is_batch) body.begin_batch();
+  for (std::size_t i = 0; i < first.steps.size(); ++i) {
+    ResultFormat format{.wants_rows = first.steps[i].wants_rows,
+                        .updates_or_deletes = first.steps[i].updates_or_deletes(),
+                        .has_exact_text = options.bytes};
+    if (pipeline.endpoint == Endpoint::cursor) format.cursor_step = i;
+    std::optional<Rendered> result = render_stored(stored, i, format);
+    is_batch ? body.add_step(std::move(result)) : body.add(first.kind, std::move(result).value());
+  }
+  if (is_batch) body.end_batch();
+  for (const Operation& operation : std::span(pipeline.operations).subspan(1)) {
+    if (operation.kind == Operation::Kind::get_autocommit)
+      body.add_autocommit(true, options.writer ? std::optional(true) : std::nullopt);
+    else
+      body.add(operation.kind, "");
+  }
+  return body;
+}
+
 }  // namespace
 
 void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline,
                   std::optional<Baton> baton, node::StreamRequest request) {
   const bool has_key = request.key.has_value();
+  // After a loss, begin_after_loss() may add a statement.
+  if (has_key && (!baton || baton->loss == Loss::none))
+    request.chain_length = static_cast<std::uint32_t>(chain_length(pipeline));
   exchange->context.node.streams().begin_request(stream, std::move(request));
   std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline), std::move(baton),
                                 has_key)
       ->advance();
 }
 
-Response repeated_response(Endpoint endpoint, const std::string& results) {
-  return finished_response(response_head(endpoint, std::nullopt) + results);
+Response repeated_response(const Pipeline& pipeline, const ClientOptions& options,
+                           const std::string& stored) {
+  std::string head = response_head(pipeline.endpoint, std::nullopt);
+  if (!sql::are_outcomes(stored)) return finished_response(std::move(head) + stored);
+  // Only a loaded file can have outcomes that do not fit the request.
+  const Result<sql::StoredOutcomes> outcomes = sql::decode_outcomes(stored);
+  if (!outcomes ||
+      outcomes->earlier_statements + outcomes->outcomes.size() > chain_length(pipeline))
+    return error_response(failure(kAlreadyCommitted,
+                                  "this request was carried out before, but its stored results "
+                                  "cannot be read; treat it as a success"));
+  return finished_response(render_chain(pipeline, options, *outcomes).take(std::move(head)));
 }
 
 }  // namespace lockstep::api::hrana

@@ -52,6 +52,9 @@ struct Step {
   std::optional<IdempotencyKey> key = {};  // The request's. A handover has none.
   std::optional<std::string> response = {};
   StreamId fenced = 0;  // If the lookup finds nothing, this stream can never commit with a key.
+  // The commands are the rest of a chain (StreamRequest), after this many statements without rows
+  // or changes. The step then commits with the key if it can, and no `end_request` follows.
+  std::optional<std::uint32_t> ends_request = {};
 
   [[nodiscard]] bool is_handover() const { return kind == Kind::handover; }
   [[nodiscard]] bool is_lookup() const { return kind == Kind::lookup; }

@@ -135,6 +135,7 @@ class StepReader {
     is_valid_ = is_valid_ && value <= last;
   }
   void size_to(auto& values, std::size_t size) { values.resize(size); }
+  [[nodiscard]] bool at_end() const { return in_.at_end(); }
   [[nodiscard]] bool is_complete() const { return is_valid_ && in_.complete(); }
 
  private:
@@ -219,6 +220,7 @@ std::string encode_step(const Step& step) {
   StepWriter writer;
   const bool only_describes = step.kind == Step::Kind::describe;
   members(writer, step, only_describes);
+  if (step.ends_request) writer(step.ends_request);
   return writer.take();
 }
 
@@ -233,10 +235,14 @@ Result<Step> decode_step(std::string_view bytes) {
   StepReader reader(bytes);
   bool only_describes = false;
   members(reader, step, only_describes);
+  const bool has_ending = !reader.at_end();
+  if (has_ending) reader(step.ends_request);
   const std::optional<Step::Kind> kind = kind_on_wire(step, only_describes);
+  const bool has_valid_ending =
+      !has_ending || (step.ends_request && step.key && kind == Step::Kind::statements);
   const bool has_valid_key =
       !step.key || (!step.key->key.empty() && step.key->key.size() <= wire::kKeyBytesMax);
-  if (!reader.is_complete() || !has_valid_key || !kind)
+  if (!reader.is_complete() || !has_valid_key || !has_valid_ending || !kind)
     return fail(Errc::corrupt, "malformed step");
   step.kind = *kind;
   return step;

@@ -1,7 +1,8 @@
 // Steps and their replies as bytes, for the body of a wire::Forward and of its reply or receipt.
 // The members follow in the order of their structs, except Step::kind. One flag after the commands
 // marks Kind::describe, and the other kinds follow from which of the commands, the key and the
-// response are present. The format belongs to cluster version 2. Pure.
+// response are present. The format belongs to cluster version 2. From version 3 on, a step with
+// Step::ends_request has that as an optional number at its end. Pure.
 #pragma once
 
 #include <string>

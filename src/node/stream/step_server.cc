@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "node/stream/step_server_guest.h"
+#include "sql/idempotency/stored_outcomes.h"
 #include "sql/stream/transaction_control.h"
 #include "wire/page_entry.h"
 
@@ -21,25 +22,12 @@ constexpr int kSqliteAuth = 23;
 // An owner sends a refused commit again several times in this time.
 constexpr Tunable<Duration> kRefusedCommitWait{"refused_commit_wait", milliseconds(250)};
 
-sql::CommandResult as_stored(std::string response) {
-  sql::Rows rows{.columns = {{.name = "response"}}};
-  rows.cells.emplace_back(sql::Bytes{std::move(response)});
-  sql::CommandResult result;
-  result.statements.push_back({.outcome = std::move(rows)});
-  return result;
-}
-
 std::string key_command(std::string_view key, const wire::Stamp& stamp) {
   wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
   writer.key(key);
   std::string command = writer.take();
   wire::stamp_command(command, stamp);
   return command;
-}
-
-// A client's key comes from an HTTP header, so it has no line break.
-std::string fence_key(StreamId stream) {
-  return "stream\n" + hex_of(stream);
 }
 
 bool begins_exclusive(const sql::TransactionRecord& record, const Step& step) {
@@ -67,6 +55,11 @@ bool has_changes_after(const Consensus& consensus, LogIndex index) {
 
 }  // namespace
 
+// A client's key comes from an HTTP header, so it has no line break.
+std::string fence_key(StreamId stream) {
+  return "stream\n" + hex_of(stream);
+}
+
 StepServer::StepServer(env::Env env, StreamOptions options, const raft::Options& raft,
                        std::uint64_t self, Consensus& consensus, Proposer& proposer,
                        AbortedFn aborted)
@@ -91,6 +84,7 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
   const bool is_outdated =
       terms.attempt && terms.attempt->term != term_ && !LOCKSTEP_BUG(attempt_term_ignored);
   if (!term_ || is_outdated) return turn_away(step_to_retry("the leader has changed"));
+  if (can_batch(step, terms)) return join_batch(std::move(step), std::move(terms), std::move(done));
   heard_.insert_or_assign(step.owner, env_.clock.now());
   std::unique_ptr<Guest>& slot = guests_[step.stream];
   if (slot == nullptr) slot = std::make_unique<Guest>(step.stream, step.owner);
@@ -284,7 +278,8 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   const StreamId fenced = step.is_lookup() ? step.fenced : guest.id;
   if (fenced != 0) work->fence_command = key_command(fence_key(fenced), work->stamp);
   work->stores_fence = step.is_lookup() && fenced != 0;
-  if (step.response) work->remember = as_stored(std::move(*step.response));
+  if (step.response) work->remember = sql::response_to_store(std::move(*step.response));
+  work->ends_request = step.ends_request;
   return work;
 }
 

@@ -4,6 +4,7 @@
 // rolls it back, and repeat the record at the next step. It does that when the client is idle, when
 // the owner is silent, and in concurrent mode whenever another write waits. A concurrent
 // transaction is repeated with its old rowids and times, and a locking one with current ones.
+// An autocommit statement usually joins a batch of writes instead, and has no transaction here.
 //
 // Event-loop thread only. Each `done` is called once, in a later task, unless the node is
 // destroyed.
@@ -35,6 +36,7 @@ class StepServer {
     bool may_write = true;
     std::shared_ptr<sql::Demand> demand = nullptr;  // If it ends, the transaction is rolled back.
     std::optional<wire::AttemptId> attempt = {};    // Absent if this node is the owner.
+    bool needs_hold = false;                        // The step has been tried in a batch.
   };
   // Is told when a transaction is rolled back between two of its steps.
   using AbortedFn = std::function<void(StreamId stream, const StreamError& why)>;
@@ -59,6 +61,7 @@ class StepServer {
   [[nodiscard]] sql::GeneratedKeys reserved_keys() const { return reserved_keys(nullptr); }
 
  private:
+  struct Batched;
   struct Guest;
   struct Transaction;
   // Why a transaction must be repeated.
@@ -89,7 +92,13 @@ class StepServer {
   void finish(Guest& guest);
   void reply(Guest& guest, StepReply reply);
   void erase_if_done(Guest& guest);
+  // step_server_batch.cc
+  [[nodiscard]] bool can_batch(const Step& step, const Terms& terms) const;
+  void join_batch(Step&& step, Terms&& terms, StepFn&& done);
+  void on_batch_failed(Batched& batched, const Error& error);
   // step_server_progress.cc
+  // The reply to a step that has met its key or its fence.
+  [[nodiscard]] StepReply key_reply(sql::StreamProgress& progress) const;
   void on_progress(Guest& guest, sql::StreamProgress progress);
   void share_replication(const Guest& guest, sql::StreamProgress::Writer writer);
   void record(Guest& guest, const sql::StreamProgress& progress, StepReply& reply);

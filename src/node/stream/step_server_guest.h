@@ -107,6 +107,13 @@ struct StepServer::Guest {
 // Raises `highest` to the highest rowid of each table in `keys`.
 void keep_highest(sql::GeneratedKeys& highest, const sql::GeneratedKeys& keys);
 
+// The key that keeps a stream from committing with any other key.
+[[nodiscard]] std::string fence_key(StreamId stream);
+// Moves the outcomes out of `progress`. Only a transaction that stays open needs their `stamps`.
+[[nodiscard]] StepReply done_reply(sql::StreamProgress& progress,
+                                   const std::vector<wire::Stamp>& stamps);
+[[nodiscard]] wire::Receipt receipt_for(const wire::AttemptId& attempt, const StepReply& reply);
+
 inline StepReply failed_step(StreamError why) {
   return {.status = StepReply::Status::failed, .error = std::move(why)};
 }

@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "node/stream/step_codec.h"
 #include "node/stream/step_server_guest.h"
+#include "sql/idempotency/stored_outcomes.h"
 #include "sql/long_result.h"
 #include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
@@ -17,37 +18,6 @@ namespace lockstep::node {
 namespace {
 
 constexpr int kSqliteFull = 13;
-
-std::optional<std::string> response_in(sql::CommandResult stored) {
-  if (stored.statements.size() != 1) return std::nullopt;
-  auto* const rows = std::get_if<sql::Rows>(&stored.statements.front().outcome);
-  if (rows == nullptr || rows->cells.size() != 1) return std::nullopt;
-  auto* const bytes = std::get_if<sql::Bytes>(&rows->cells.front());
-  return bytes == nullptr ? std::nullopt : std::optional(std::move(bytes->value));
-}
-
-StepReply known_reply(sql::CommandResult known) {
-  using enum StreamError::Kind;
-  StepReply reply{.status = StepReply::Status::known,
-                  .error = {known.key_taken ? key_taken : sql, known.error}};
-  if (known.first_done != LogIndex{}) reply.error.kind = repeated;
-  if (reply.error.kind == sql) reply.error.sqlite_code = kSqliteFull;  // The key has no room.
-  reply.response = response_in(std::move(known));
-  return reply;
-}
-
-StepReply done_reply(sql::StreamProgress& progress, const std::vector<wire::Stamp>& stamps) {
-  StepReply reply{.state = std::move(progress.state), .in_transaction = progress.in_transaction};
-  for (sql::ExecutedStatement& executed : progress.executed) {
-    reply.results.statements.push_back(std::move(executed.outcome.result));
-    reply.details.push_back({.counters = executed.outcome.counters,
-                             .description = std::move(executed.outcome.description),
-                             .stamp = stamps.at(reply.details.size()),
-                             .digest = executed.digest,
-                             .keys = std::move(executed.keys)});
-  }
-  return reply;
-}
 
 bool ends_with_constraint_error(const StepReply& reply) {
   return reply.ends_with_error() &&
@@ -59,6 +29,22 @@ std::string beginning_of(const Blob& command) {
   return to_valid_utf8(sql_of(command).substr(0, kBytesMax));
 }
 
+}  // namespace
+
+StepReply done_reply(sql::StreamProgress& progress, const std::vector<wire::Stamp>& stamps) {
+  StepReply reply{.state = std::move(progress.state), .in_transaction = progress.in_transaction};
+  for (sql::ExecutedStatement& executed : progress.executed) {
+    reply.results.statements.push_back(std::move(executed.outcome.result));
+    reply.details.push_back(
+        {.counters = executed.outcome.counters,
+         .description = std::move(executed.outcome.description),
+         .stamp = stamps.empty() ? wire::Stamp{} : stamps.at(reply.details.size()),
+         .digest = executed.digest,
+         .keys = std::move(executed.keys)});
+  }
+  return reply;
+}
+
 wire::Receipt receipt_for(const wire::AttemptId& attempt, const StepReply& reply) {
   wire::Receipt receipt{.sender = attempt.sender, .request = attempt.request};
   if (sql::is_long(reply.results)) return receipt;
@@ -67,7 +53,26 @@ wire::Receipt receipt_for(const wire::AttemptId& attempt, const StepReply& reply
   return receipt;
 }
 
-}  // namespace
+StepReply StepServer::key_reply(sql::StreamProgress& progress) const {
+  using enum StreamError::Kind;
+  if (!progress.known) {
+    LOCKSTEP_DEFENCE(late_commit_fenced);
+    return failed_step({closed, "its commit was sent again to another node"});
+  }
+  sql::CommandResult& known = *progress.known;
+  StepReply reply{.status = StepReply::Status::known,
+                  .error = {known.key_taken ? key_taken : sql, known.error}};
+  if (known.first_done != LogIndex{}) reply.error.kind = repeated;
+  if (reply.error.kind == sql) reply.error.sqlite_code = kSqliteFull;  // The key has no room.
+  reply.response = sql::stored_bytes_in(std::move(known));
+  // A loaded file can bring outcomes to a cluster whose members cannot all read them.
+  if (reply.response && sql::are_outcomes(*reply.response) &&
+      consensus_.cluster_version() < wire::kLatencyVersion) {
+    reply.response.reset();
+    reply.error.text = "this request was carried out before; its response needs cluster version 3";
+  }
+  return reply;
+}
 
 void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   using Writer = sql::StreamProgress::Writer;
@@ -84,13 +89,9 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   if (progress.locked_row) return begin_row_wait(guest, *progress.locked_row);
   std::ranges::move(progress.observed, std::back_inserter(hold.observed));
   if (progress.known || progress.is_fenced) {
-    if (progress.is_fenced) LOCKSTEP_DEFENCE(late_commit_fenced);
     if (progress.known && !running.step.is_lookup()) LOCKSTEP_DEFENCE(stream_key_repeated);
     hold.observed.clear();
-    running.reply =
-        progress.known
-            ? known_reply(std::move(*progress.known))
-            : failed_step({StreamError::Kind::closed, "its commit was sent again to another node"});
+    running.reply = key_reply(progress);
     return drop_transaction(guest);
   }
   if (progress.conflict) {
@@ -131,7 +132,7 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
 // those entries wait for each other, and share a sync and a message to each follower.
 void StepServer::share_replication(const Guest& guest, sql::StreamProgress::Writer writer) {
   using Writer = sql::StreamProgress::Writer;
-  // A request with a key usually ends at once, with another step.
+  // A request with a key that has not committed yet usually ends at once, with another step.
   const bool awaits_client = !guest.running->step.key || guest.owner != self_;
   if (writer == Writer::sealing) {
     if (waiting_holds_ > 0) consensus_.defer_next_proposal();

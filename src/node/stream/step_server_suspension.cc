@@ -329,6 +329,7 @@ void StepServer::add_to(StreamsStatus& status) const {
   const TimePoint now = env_.clock.now();
   status.suspensions = suspensions_;
   status.repeats = repeats_;
+  status.waiting_for_writer += proposer_.waiting_statements();
   status.conflicts = conflicts_.list(now);
   for (const auto& [id, guest] : guests_) {
     const bool is_waiting = guest->running && !guest->running->has_started;

@@ -69,11 +69,15 @@ struct StreamRequest {
   // Another leader decides from the credentials.
   bool may_write = true;
   Credentials credentials = {};
+  // If not zero, the request has this many statements, and none runs after one has failed. The
+  // caller can make its response from their outcomes, so a key may store those instead.
+  std::uint32_t chain_length = 0;
   bool is_relayed = false;  // A node that cannot own streams has passed it to this leader.
 };
 
 // The response that the key's request had the first time, or nullopt if it was not carried out
-// before. An error replaces the results of all statements of the request.
+// before. For a chain it may be the outcomes (sql/idempotency/stored_outcomes.h). An error replaces
+// the results of all statements of the request.
 using RequestEnd = std::expected<std::optional<std::string>, StreamError>;
 using RequestEndFn = std::move_only_function<void(RequestEnd)>;
 

@@ -9,7 +9,8 @@
 //
 // A stream serves one request at a time: begin_request(), any number of execute() calls one after
 // another, and end_request(). A request with an idempotency key commits all its writes at its
-// end, in one entry with the key and the response.
+// end, in one entry with the key and the response. A chain (StreamRequest) usually does so with its
+// last statement, and stores its outcomes instead of the response.
 //
 // This class is the table of a node's streams. The classes in owner/ do the work of each stream.
 //
@@ -106,6 +107,8 @@ class Streams {
   // Whether the statement after the last reply has already run. That reply is then a short success,
   // and the caller must pass exactly the next command from its LookAheadFn to execute().
   [[nodiscard]] bool has_run_ahead(StreamId id) const;
+  // Whether the current request has committed, and its key has stored its short outcomes.
+  [[nodiscard]] bool has_stored_outcomes(StreamId id) const;
   void describe(StreamId id, std::string command, StatementFn done);
   // `response` is stored with the key if the request has one and has committed something.
   void end_request(StreamId id, std::string response, RequestEndFn done);

@@ -159,7 +159,9 @@ void Execution::run(std::vector<Write> writes, const wire::Room& room,
   batch.started = batch.position_since = env_.clock.now();
   batch.requests.reserve(batch.writes.size());
   for (const Write& write : batch.writes)
-    batch.requests.push_back({.command = write.command, .demand = &batch.demands.emplace_back()});
+    batch.requests.push_back({.command = write.command,
+                              .demand = &batch.demands.emplace_back(),
+                              .statement = write.stream ? &write.stream->statement : nullptr});
   for (std::size_t i = 0; i < batch.writes.size(); ++i)
     if (batch.writes[i].is_abandoned(batch.started)) stop(i, client_disconnected());
   watcher_.start();
@@ -183,6 +185,10 @@ void Execution::on_executed(Step step) {
   if (!step.executed) {
     // An interrupted write that nobody has stopped runs again.
     Error& error = step.executed.error();
+    // As when it holds the executor, a stream does not send a statement again that has failed here.
+    if (!batch_->writes.empty() && batch_->writes.front().stream && error.code != Errc::cancelled &&
+        error.code != sql::kNeedsHold)
+      error.code = Errc::invalid;
     if (!batch_->writes.empty() && error.code != Errc::cancelled && !batch_->writes.front().stop)
       batch_->writes.front().stop = as_execution_failure(std::move(error));
     give_back(0, std::nullopt);
@@ -235,6 +241,8 @@ void Execution::add_receipts(std::string& entry) const {
   for (std::size_t i = 0; i < batch_->writes.size(); ++i) {
     const Write& write = batch_->writes[i];
     if (write.hold && write.hold->receipt) receipts.push_back(std::move(*write.hold->receipt));
+    if (auto own = write.stream ? write.stream->receipt() : std::nullopt)
+      receipts.push_back(std::move(*own));
     if (!write.attempt) continue;
     const sql::CommandResult& result = batch_->executed->results[i];
     // Such a write has changed nothing, and gets the same result when it is sent again.
@@ -259,8 +267,8 @@ void Execution::hand_over(raft::Position at) {
   listener_.proposed(at, std::move(writes), std::move(results));
 }
 
-// A running job reads the commands, so they stay here until it ends. Writes that are given back
-// meanwhile are stopped and do not need theirs.
+// A running job reads the commands and the statements of streams, so they stay here until it ends.
+// Writes that are given back meanwhile are stopped and do not need theirs.
 void Execution::give_back(std::size_t first, const std::optional<Error>& error) {
   std::vector<Write>& writes = batch_->writes;
   if (first == writes.size()) return;
@@ -275,7 +283,8 @@ void Execution::give_back(std::size_t first, const std::optional<Error>& error) 
                     .arrived = write.arrived,
                     .stop = write.stop ? write.stop : error,
                     .hold = std::move(write.hold),
-                    .attempt = write.attempt});
+                    .attempt = write.attempt,
+                    .stream = write.stream});
   }
   if (!is_busy_) writes.erase(writes.begin() + static_cast<std::ptrdiff_t>(first), writes.end());
   listener_.returned(std::move(back));

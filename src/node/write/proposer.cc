@@ -74,6 +74,23 @@ void Proposer::write(std::string command, AnswerFn done, std::shared_ptr<sql::De
            .attempt = attempt});
 }
 
+void Proposer::write_statement(std::string_view command, std::shared_ptr<StreamWrite> stream,
+                               AnswerFn done, std::shared_ptr<sql::Demand> client) {
+  constexpr std::size_t kStampBytes = 8;
+  std::string own;
+  own.reserve(command.size() + kStampBytes);
+  own = command;
+  enqueue({.command = std::move(own),
+           .done = std::move(done),
+           .client = std::move(client),
+           .stream = std::move(stream)});
+}
+
+std::size_t Proposer::waiting_statements() const {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(queue_, [](const Write& write) { return write.stream != nullptr; }));
+}
+
 std::uint64_t Proposer::acquire(std::string label, std::shared_ptr<WriterHold> hold, AnswerFn done,
                                 bool goes_first) {
   const std::uint64_t id = last_id_ + 1;
@@ -84,8 +101,9 @@ std::uint64_t Proposer::acquire(std::string label, std::shared_ptr<WriterHold> h
 
 void Proposer::enqueue(Write write, bool goes_first) {
   write.id = ++last_id_;
-  // A hold bypasses the backlog, where stop() would not find it. The number of streams bounds them.
-  write.bytes = write.hold ? 0 : write.command.size();
+  // Streams bypass the backlog, where stop() would not find them. Their number bounds them.
+  const bool is_of_stream = write.hold || write.stream;
+  write.bytes = is_of_stream ? 0 : write.command.size();
   write.arrived = env_.clock.now();
   if (closed_) return write.done(std::unexpected(*closed_));
   if (consensus_.core().role() != raft::Role::leader)
@@ -94,7 +112,7 @@ void Proposer::enqueue(Write write, bool goes_first) {
     return write.done(fail(Errc::refused, "the leader is restoring a backup; try again later"));
   if (!backlog_.has_room_for(write.bytes))
     return write.done(fail(Errc::busy, "too many writes are waiting; try again later"));
-  auto admitted = write.hold ? std::optional(std::move(write)) : backlog_.add(std::move(write));
+  auto admitted = is_of_stream ? std::optional(std::move(write)) : backlog_.add(std::move(write));
   if (admitted) queue_.insert(goes_first ? queue_.begin() : queue_.end(), std::move(*admitted));
   sweeper_.start();
   if (can_start()) schedule_flush();
@@ -226,7 +244,7 @@ void Proposer::start_batch() {
   // An owed entry goes first and alone, so that no write meets a stale index.
   const std::uint64_t writes_max = execution_.owes_entry() ? 0 : options_.batch_entries_max;
   for (std::uint64_t bytes = 0; !queue_.empty() && batch.size() < writes_max;) {
-    bytes += queue_.front().bytes;
+    bytes += queue_.front().command.size();
     if (!batch.empty() && (bytes > options_.batch_bytes_max || queue_.front().hold)) break;
     Write& write = batch.emplace_back(std::move(queue_.front()));
     queue_.pop_front();
@@ -245,7 +263,8 @@ void Proposer::on_proposed(raft::Position at, std::vector<Write> writes,
   for (std::size_t i = 0; i < writes.size(); ++i) {
     Write& write = writes[i];
     if (write.hold && write.hold->proposed) write.hold->proposed(at);
-    if (!write.hold && options_.observer)
+    if (write.stream) write.stream->proposed(at);
+    if (!write.hold && !write.stream && options_.observer)
       options_.observer(at, write.command, results[i], batch_reserved_);
     if (LOCKSTEP_BUG(ack_before_commit)) {
       ended(write.bytes);

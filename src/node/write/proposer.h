@@ -53,6 +53,11 @@ class Proposer {
   // `command` is a writer's command; it is stamped here. See Node::write.
   void write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand> client = nullptr,
              std::optional<wire::AttemptId> attempt = {});
+  // Queues an autocommit statement of a stream. After success its outcome is in `stream`. With the
+  // error sql::kNeedsHold it has had no effect.
+  void write_statement(std::string_view command, std::shared_ptr<StreamWrite> stream, AnswerFn done,
+                       std::shared_ptr<sql::Demand> client);
+  [[nodiscard]] std::size_t waiting_statements() const;
   // Queues a stream for the executor, in order with the writes, and returns the id of its Write.
   // `label` is a command that shows what it is doing. `done` gets the outcome of its commit, or
   // success after its rollback, or why it has lost the executor. If it `goes_first`, it passes

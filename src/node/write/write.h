@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "node/common/types.h"
+#include "sql/stream/batched_statement.h"
 
 namespace lockstep::node {
 
@@ -18,6 +19,17 @@ struct WriterHold {
   std::function<void(raft::Position)> proposed;  // The entry that commits it. May be empty.
   std::function<void()> wanted;                  // Another write has begun to wait for it.
   std::optional<wire::Receipt> receipt;          // For the entry that commits it.
+};
+
+// Makes a Write an autocommit statement of a stream, which shares a batch with other writes.
+class StreamWrite {
+ public:
+  virtual ~StreamWrite() = default;
+  // These two are called after its batch has been executed, for the entry that commits it.
+  virtual std::optional<wire::Receipt> receipt() = 0;
+  virtual void proposed(raft::Position at) = 0;
+
+  sql::BatchedStatement statement;  // The executor's worker uses it while the batch runs.
 };
 
 struct Write {
@@ -30,6 +42,7 @@ struct Write {
   std::optional<Error> stop = {};         // Why it must not take effect any more.
   std::shared_ptr<WriterHold> hold = {};  // If set, `command` only shows what the stream is doing.
   std::optional<wire::AttemptId> attempt = {};
+  std::shared_ptr<StreamWrite> stream = {};
 
   // A client that only closes its half of the connection still gets the result of a short write.
   [[nodiscard]] bool is_abandoned(TimePoint now) const {

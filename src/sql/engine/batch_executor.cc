@@ -8,6 +8,7 @@
 #include "base/instruments.h"
 #include "sql/large_change.h"
 #include "sql/long_result.h"
+#include "sql/stream/batched_statement.h"
 
 namespace lockstep::sql {
 namespace {
@@ -16,6 +17,8 @@ namespace {
 // another log index, which cannot be split.
 constexpr Tunable<std::uint64_t> kKeyedBytesPerBatch{"batch_keyed_bytes", std::uint64_t{1} << 20U};
 constexpr Tunable<std::size_t> kKeysPerBatch{"batch_keys", 1024};
+// A stream's statement always gets its receipt, so this bounds the receipts of an entry.
+constexpr std::uint64_t kStreamBytesPerBatch = std::uint64_t{256} << 10U;
 // A batch ends once its changes take this fraction of what one commit may capture.
 constexpr Tunable<std::uint64_t> kChangesPerBatchDivisor{"batch_changes_divisor", 32};
 // After a batch that has enough pages to hide a large request, the pages of each request are
@@ -25,6 +28,22 @@ constexpr unsigned kCountedBatches = 256;
 ChangeBuffer change_buffer_for(const CaptureOptions* options) {
   if (options == nullptr) return {0, 0};
   return {options->part_bytes, commit_bytes_max(*options)};
+}
+
+// About what the outcome of a stream's statement takes, in memory and in its receipt.
+std::uint64_t bytes_of_outcome(StreamProgress& progress) {
+  constexpr std::uint64_t kReceiptOverheadBytes = 64;
+  std::uint64_t bytes = kReceiptOverheadBytes;
+  for (const auto& [name, value] : progress.state.pragmas) bytes += name.size() + value.size();
+  if (progress.known) return bytes + bytes_of_rows(*progress.known);
+  if (progress.executed.empty()) return bytes;
+  StatementResult& result = progress.executed.front().outcome.result;
+  if (std::holds_alternative<std::monostate>(result.outcome)) return bytes;
+  CommandResult measured;
+  measured.statements.push_back(std::move(result));
+  bytes += bytes_of_rows(measured);
+  result = std::move(measured.statements.front());
+  return bytes;
 }
 
 // The result of a request that was undone because it exceeds the disk quota.
@@ -142,7 +161,8 @@ Result<ExecutedBatch> BatchExecutor::execute_prefix(std::span<const WriteRequest
       continue;
     }
     const Errc code = done.error().code;
-    if (code != Errc::over_quota && code != Errc::refused)
+    if ((code != Errc::over_quota && code != Errc::refused) ||
+        requests.front().statement != nullptr)
       return std::unexpected(std::move(done).error());
     executed.results = {over_quota(requests.front().command, done.error().text)};
     return executed;
@@ -173,23 +193,35 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
   std::size_t shared_from = 0;  // The first request of the open transaction.
   std::size_t alone_until = 0;
   std::uint64_t keyed_bytes = 0;
+  std::uint64_t stream_bytes = 0;
   while (results.size() < requests.size()) {
     const std::size_t at = results.size();
-    const auto command = wire::decode_command(requests[at].command);
+    auto command = wire::decode_command(requests[at].command);
+    BatchedStatement* const statement = requests[at].statement;
     const bool is_load = command && wire::load_form(*command);
-    if (at > 0 && (is_load || (is_first_try && must_end_) || is_full(out, keyed_bytes))) break;
+    if (at > 0 && (is_load || (is_first_try && must_end_) || is_full(out, keyed_bytes) ||
+                   stream_bytes > kStreamBytesPerBatch))
+      break;
     position_ = at;
+    CHECK(command || statement == nullptr);
     if (!command || command->kind == wire::CommandKind::strong_read) {
       results.push_back(command ? CommandResult{} : whole_error("malformed command"));
       continue;
     }
     TRY(open_session());
+    const StreamState* const settings =
+        statement == nullptr || LOCKSTEP_BUG(batched_settings_ignored) ? nullptr : statement->state;
+    if (settings != nullptr && settings->foreign_keys)
+      command->foreign_keys = settings->foreign_keys;
+    const bool has_key = !(statement != nullptr ? statement->key : command->key).empty();
     bool shares = at >= alone_until && (requests.size() > 1 || command->statements.size() > 1 ||
-                                        !command->key.empty() || captures_changes());
+                                        has_key || captures_changes());
     if (shares) {
       TRY_ASSIGN(shares, session_->can_share(*command));
     }
-    TRY(session_->prepare_for(*command, shares, batch_.room));
+    TRY(settings != nullptr
+            ? session_->prepare_for(*command, shares, batch_.room, settings->pragmas)
+            : session_->prepare_for(*command, shares, batch_.room));
     if (!session_->in_transaction()) shared_from = at;
     const bool is_measured =
         requests.size() > 1 && !is_load && !LOCKSTEP_BUG(large_request_shares_commit);
@@ -205,9 +237,12 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     // The pages of a commit cannot tell its requests apart, so a large one could not be undone
     // alone.
     if (is_large && at > 0) return fail(Errc::cancelled, "the write needs a commit of its own");
-    const std::uint64_t bytes = bytes_of_rows(*result);
+    if (statement != nullptr && at > 0) LOCKSTEP_DEFENCE(stream_statement_shares_entry);
+    const std::uint64_t bytes =
+        statement != nullptr ? bytes_of_outcome(statement->progress) : bytes_of_rows(*result);
+    if (statement != nullptr) stream_bytes += bytes;
     out.result_bytes += bytes;
-    if (!command->key.empty()) keyed_bytes += bytes + result->statements.size() * sizeof(Counters);
+    if (has_key) keyed_bytes += bytes + result->statements.size() * sizeof(Counters);
     results.push_back(std::move(*result));
     if (is_load || is_large) break;
   }

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/instruments.h"
 #include "sql/engine/batch_executor.h"
+#include "sql/idempotency/stored_outcomes.h"
 #include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
 
@@ -37,6 +38,17 @@ bool allows(const Suspension& suspension, const StreamProgress& progress) {
   };
   return progress.cost < suspension.cost_max && progress.repeatable <= suspension.worst &&
          std::ranges::none_of(progress.rows, is_hot);
+}
+
+// Returns what the job stores with its key, if it has run the rest of the key's request.
+std::optional<CommandResult> outcomes_of_request(const StreamWork& work,
+                                                 const StreamProgress& progress) {
+  if (!work.ends_request || progress.in_transaction || progress.executed.empty())
+    return std::nullopt;
+  // A request that can end in this way skips all statements after one that fails.
+  const bool is_complete = progress.executed.size() == work.statements.size() ||
+                           failed(progress.executed.back().outcome.result);
+  return is_complete ? outcomes_to_store(*work.ends_request, progress.executed) : std::nullopt;
 }
 
 }  // namespace
@@ -153,7 +165,14 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
   if (progress.conflict) return end_stream(std::move(progress), StreamEnd::undo);
   if (progress.locked_row) return end_stream(std::move(progress), StreamEnd::suspend);
   progress.in_transaction = session_->in_transaction();
-  if (progress.in_transaction || work.keeps_writer) {
+  const std::optional<CommandResult> outcomes =
+      is_rolled_back ? std::nullopt : outcomes_of_request(work, progress);
+  if (outcomes) {
+    // The key is still unknown, but it may find no room.
+    TRY_ASSIGN(progress.known,
+               session_->find_stream_key(work.key_command, work.key_digest, &*outcomes));
+    if (progress.known) return end_stream(std::move(progress), StreamEnd::undo_and_confirm);
+  } else if (progress.in_transaction || work.keeps_writer) {
     // The response of a request with a key, and so its baton, is made before the stream ends.
     if (!progress.in_transaction && !work.key_command.empty()) {
       TRY_ASSIGN(progress.state.has_connection, session_->has_private_objects());
@@ -165,6 +184,7 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
              end_stream(std::move(progress), is_rolled_back ? StreamEnd::undo : StreamEnd::commit));
   // Nothing is sealed after a rollback, so a key would end up in another write's entry.
   if (is_rolled_back) return progress;
+  if (outcomes) TRY(store_key(work.key_command, work.key_digest, *outcomes));
   if (work.remember) TRY(store_key(work.key_command, work.key_digest, *work.remember));
   if (work.stores_fence && !has_fence) TRY(store_key(work.fence_command, 0, {}));
   return progress;
@@ -174,7 +194,8 @@ Status BatchExecutor::store_key(const std::string& command, std::uint64_t digest
                                 const CommandResult& result) {
   TRY_ASSIGN(const wire::Command key, wire::decode_command(command));
   TRY(open_session());
-  return session_->remember(key, digest, result, batch_);
+  TRY(session_->remember(key, digest, result, batch_));
+  return session_->commit();
 }
 
 // Takes the connection back from the stream, and keeps or drops the top layer.

@@ -104,11 +104,6 @@ Result<bool> WriteSession::can_share(const wire::Command& command) {
   return runner_->can_share(command, command.foreign_keys.value_or(context_.options.foreign_keys));
 }
 
-Status WriteSession::prepare_for(const wire::Command& command, bool shares,
-                                 const wire::Room& room) {
-  return prepare_for(command, shares, room, {});
-}
-
 Status WriteSession::prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
                                  const PragmaValues& pragmas) {
   TRY(set_up_extensions(command));
@@ -154,28 +149,22 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
                                                        bool may_postpone, Batch& batch) {
   if (shares) TRY(begin());
   batch.stamp = command.stamp;
+  if (request.statement != nullptr)
+    return run_batched(request, command, shares, may_postpone, batch);
   const bool has_key = !command.key.empty();
   const std::uint64_t digest = has_key ? wire::request_digest(command, request.command) : 0;
   if (has_key) {
     TRY_ASSIGN(auto known, find_key(command, digest));
     if (known) return known;
   }
-  Interruption& interruption = context_.interruption;
-  interruption.begin(command.db_timeout, request.demand);
-  if (!may_postpone) interruption.keep();
-  auto result = carry_out(command, wire::stamped_cluster(request.command), shares, batch);
-  const bool is_interrupted = interruption.asked() || interruption.is_put_off();
-  interruption.end();
-  const bool is_final = !result && is_storage_failure(result.error());
-  if (is_interrupted && !is_final) return fail(Errc::cancelled, "the write was interrupted");
+  auto result = interruptibly(request, command.db_timeout, may_postpone, [&] {
+    return carry_out(command, wire::stamped_cluster(request.command), shares, batch);
+  });
   if (!result) return result;
   const bool rolled_back = runner_->take_rolled_back();
   batch.rolled_back = batch.rolled_back || rolled_back || !*result;
   if (!*result) {
-    if (in_transaction()) TRY(connection_->run(HostSql::rollback));
-    TRY(connection_->check_rolled_back());
-    runner_->forget_schema();
-    set_counters(connection_->handle(), counters_at_begin_);
+    TRY(undo_shared());
     return result;
   }
   if (capture_ && replaces_database(command) && (*result)->error.empty()) {
@@ -196,6 +185,14 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
   // also reuse a page with the rejected rows still in it until the transaction ends.
   if (!shares || resets || rolled_back) TRY(commit());
   return result;
+}
+
+Status WriteSession::undo_shared() {
+  if (in_transaction()) TRY(connection_->run(HostSql::rollback));
+  TRY(connection_->check_rolled_back());
+  runner_->forget_schema();
+  set_counters(connection_->handle(), counters_at_begin_);
+  return {};
 }
 
 Result<std::optional<CommandResult>> WriteSession::carry_out(const wire::Command& command,

@@ -61,8 +61,11 @@ class WriteSession {
   [[nodiscard]] bool in_transaction() const { return connection_->in_transaction(); }
   [[nodiscard]] RequestSize& request_size() { return request_size_; }
   Result<bool> can_share(const wire::Command& command);
+  using PragmaValues = std::map<std::string, std::string>;
   // Commits the shared transaction if the command cannot run in it, and applies the settings.
-  Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room);
+  // Precondition: the `pragmas` can be kept (sql/stream/batched_statement.h).
+  Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
+                     const PragmaValues& pragmas = {});
   // Runs a request, after prepare_for(). If it `shares`, its transaction may stay open. Returns
   // nullopt if the shared transaction had to be rolled back; the request must then run without
   // sharing. `may_postpone`: Executor::postpone() applies to it.
@@ -104,20 +107,26 @@ class WriteSession {
   // Between these two, other sessions may change the overlay.
   Status set_aside();
   Status take_back();
-  // Stores `result` with the command's idempotency key.
+  // Stores `result` with the command's idempotency key, and leaves a transaction open.
   Status remember(const wire::Command& command, std::uint64_t digest, const CommandResult& result,
                   Batch& batch);
 
  private:
   explicit WriteSession(const Context& context);
   Status connect(CounterState counters);
-  using PragmaValues = std::map<std::string, std::string>;
-  Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
-                     const PragmaValues& pragmas);
   // Replaces the PRAGMAs that stay on the connection between the jobs of streams.
   Status keep_pragmas(const PragmaValues& pragmas);
   Status set_up_extensions(const wire::Command& command);
   Status begin();
+  // Calls `work` so that the request can be cancelled, and postponed if it may be.
+  template <class Work>
+  auto interruptibly(const WriteRequest& request, Duration timeout, bool may_postpone, Work work);
+  Status undo_shared();
+  // run() for a statement of a stream (write_session_batched.cc).
+  Result<std::optional<CommandResult>> run_batched(const WriteRequest& request,
+                                                   const wire::Command& command, bool shares,
+                                                   bool may_postpone, Batch& batch);
+  Result<bool> look_up_keys(BatchedStatement& statement, const wire::Command& key);
   Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest);
   Result<std::optional<CommandResult>> carry_out(const wire::Command& command, ClusterId cluster,
                                                  bool shares, const Batch& batch);
@@ -150,6 +159,20 @@ class WriteSession {
   };
   std::optional<Concurrent> concurrent_;
 };
+
+template <class Work>
+auto WriteSession::interruptibly(const WriteRequest& request, Duration timeout, bool may_postpone,
+                                 Work work) {
+  Interruption& interruption = context_.interruption;
+  interruption.begin(timeout, request.demand);
+  if (!may_postpone) interruption.keep();
+  auto result = work();
+  const bool is_interrupted = interruption.asked() || interruption.is_put_off();
+  interruption.end();
+  const bool is_final = !result && is_storage_failure(result.error());
+  if (is_interrupted && !is_final) result = fail(Errc::cancelled, "the write was interrupted");
+  return result;
+}
 
 // Whether the command replaces the whole database.
 bool replaces_database(const wire::Command& command);

@@ -3,13 +3,12 @@
 #include <sqlite3.h>
 
 #include <algorithm>
-#include <array>
-#include <ranges>
 #include <utility>
 
 #include "base/bugs.h"
 #include "sql/engine/write_session.h"
 #include "sql/exec/own_tables.h"
+#include "sql/stream/batched_statement.h"
 #include "sql/stream/stream_statement.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
@@ -20,15 +19,6 @@ namespace {
 constexpr char kTouchDatabase[] = "SELECT 1 FROM main.sqlite_schema LIMIT 1";
 // What a statement costs besides its steps in SQLite's virtual machine, in the same unit.
 constexpr std::uint64_t kStatementCost = 200;
-
-// Setting a PRAGMA makes SQLite prepare every statement again. These can stay set after a job: they
-// do not affect the node's own statements or the loading of the schema, and they can be undone.
-bool can_be_kept(const std::string& pragma) {
-  constexpr auto kNames = std::to_array<std::string_view>(
-      {"automatic_index", "full_column_names", "ignore_check_constraints", "legacy_alter_table",
-       "recursive_triggers", "short_column_names"});
-  return std::ranges::find(kNames, pragma) != kNames.end();
-}
 
 ObservedStatement as_observed(std::string_view sql) {
   wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
@@ -68,7 +58,7 @@ Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room
   wire::Command settings;
   settings.stamp = work.stamp.now;
   settings.foreign_keys = state.foreign_keys ? state.foreign_keys : work.stamp.foreign_keys;
-  const bool keeps_pragmas = std::ranges::all_of(std::views::keys(state.pragmas), can_be_kept);
+  const bool keeps_pragmas = can_keep_pragmas(state);
   TRY(keeps_pragmas ? prepare_for(settings, false, room, state.pragmas)
                     : prepare_for(settings, false, room));
   concurrent_.reset();
@@ -253,7 +243,7 @@ Status WriteSession::remember(const wire::Command& command, std::uint64_t digest
   TRY(begin());
   TRY_ASSIGN(const std::int64_t row, keys_->remember(command, digest, batch.at, result));
   batch.key_rows.push_back(row);
-  return commit();
+  return {};
 }
 
 }  // namespace lockstep::sql

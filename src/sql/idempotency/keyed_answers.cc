@@ -69,6 +69,10 @@ KeyedAnswers::~KeyedAnswers() {
   for (sqlite3_stmt* statement : statements_) sqlite3_finalize(statement);
 }
 
+std::size_t KeyedAnswers::stored_bytes_max() {
+  return kStoredResponseMax();
+}
+
 void KeyedAnswers::on_rollback(void* self) {
   auto& answers = *static_cast<KeyedAnswers*>(self);
   answers.has_table_ = false;

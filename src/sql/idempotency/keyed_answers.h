@@ -34,6 +34,8 @@ class KeyedAnswers {
  public:
   // A longer answer is not kept, only that there was one.
   static constexpr std::size_t kAnswerBytesMax = 1u << 20;
+  // The limit in force, which the simulator may lower.
+  static std::size_t stored_bytes_max();
 
   // The connection is the executor's. `index` describes the table, if it has a value; both outlive
   // it. Precondition: no statement of the command's is under way. Failures are Connection's.

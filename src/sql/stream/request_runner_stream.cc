@@ -100,7 +100,7 @@ Result<StatementOutcome> RequestRunner::run_for_stream(const wire::Command& comm
   const MeterScope meter(connection_.meter());
   const TrustScope trust(connection_.authorizer(), Trust::alone);
   begin_request(command, state.total_changes);
-  is_shared_ = false;
+  is_shared_ = mode.is_shared;
   is_for_stream_ = true;
   if (mode.trace != nullptr) *mode.trace = {};
   const StepBudget& budget = connection_.budget();

@@ -105,5 +105,18 @@ TEST(StepCodec, a_truncated_or_malformed_step_is_refused) {
   EXPECT_FALSE(decode_step(encode_step(step)));
 }
 
+TEST(StepCodec, only_statements_with_a_key_can_end_a_request) {
+  Step step = blank_step(Step::Kind::statements);
+  step.commands = {Blob(command_for("COMMIT"))};
+  step.key = {.key = "k", .digest = 5};
+  const std::string of_version_2 = encode_step(step);
+  EXPECT_FALSE(decode_step(of_version_2).value().ends_request);
+  step.ends_request = 2;
+  EXPECT_EQ(encode_step(step), (of_version_2 + std::string{1, 2}));
+  EXPECT_EQ(decode_step(encode_step(step)).value().ends_request, 2U);
+  step.key.reset();
+  EXPECT_FALSE(decode_step(encode_step(step)));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::node

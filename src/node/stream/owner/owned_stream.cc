@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/duration.h"
 #include "base/instruments.h"
+#include "node/consensus/consensus.h"
 #include "node/stream/owner/statement_rules.h"
 #include "node/write/applier.h"
 #include "sql/util/sql_text.h"
@@ -123,6 +124,8 @@ StatementFn OwnedStream::end_statement(const StatementReply& reply) {
   CHECK(statement_);
   transaction_.note_reply(reply);
   request_->has_replied = true;
+  std::optional<std::uint32_t>& blank = request_->blank_replies;
+  blank = blank && is_blank_reply(reply) ? std::optional(*blank + 1) : std::nullopt;
   StatementFn done = std::move(statement_->done);
   statement_.reset();
   return done;
@@ -403,7 +406,16 @@ void OwnedStream::write() {
        sql::write_lock_of(sql_of(step.commands.front())) != sql::WriteLock::none);
   add_look_ahead(step, statement_->control, statement_->look_ahead,
                  std::min(request_->ahead_max, kAheadStatementsMax()));
+  if (ends_chain(step)) step.ends_request = request_->blank_replies;
   send(std::move(step));
+}
+
+// Whether the step's outcomes say all that is needed for the response to a request with a key.
+bool OwnedStream::ends_chain(const Step& step) const {
+  return step.key && step.kind == Step::Kind::statements && request_->blank_replies &&
+         !request_->has_unsealed_commit &&
+         *request_->blank_replies + step.commands.size() == request_->given.chain_length &&
+         services_.node.consensus.cluster_version() >= wire::kLatencyVersion;
 }
 
 void OwnedStream::send(Step step) {
@@ -483,6 +495,7 @@ void OwnedStream::apply_done(const Step& step, StepReply reply, Term term) {
   state_ = std::move(reply.state);
   if (step.commands.empty()) return;
   const std::size_t count = reply.details.size();
+  request_->has_stored_outcomes = step.ends_request && !reply.is_open;
   if (step.commands.size() > 1) request_->ahead_max = 2 * count;
   if (reply.is_open && (!reply.in_transaction || (count > 1 && !step.expects_transaction)))
     request_->has_unsealed_commit = true;

@@ -40,6 +40,7 @@ class OwnedStream {
   [[nodiscard]] bool is_autocommit() const;
   [[nodiscard]] const sql::StreamState& state() const { return state_; }
   [[nodiscard]] bool has_run_ahead() const { return !ahead_.empty(); }
+  [[nodiscard]] bool has_stored_outcomes() const { return request_->has_stored_outcomes; }
   [[nodiscard]] bool has_used_writer() const { return request_->has_used_writer || has_written(); }
   void begin_request(StreamRequest request);
   // `kind` is `statements` or `describe`.
@@ -102,6 +103,9 @@ class OwnedStream {
     bool has_replied = false;  // To a statement.
     bool has_used_writer = false;
     bool has_unsealed_commit = false;  // It waits for end_request() to join the key's entry.
+    // The number of replies so far, or nullopt unless all are blank (statement_rules.h).
+    std::optional<std::uint32_t> blank_replies = 0;
+    bool has_stored_outcomes = false;
     RequestEnd end = std::nullopt;
     RequestEndFn done = nullptr;  // Set by end_request().
     std::string response = {};    // To be stored with the key.
@@ -139,6 +143,7 @@ class OwnedStream {
 
   [[nodiscard]] Step make_step(Step::Kind kind) const;
   void write();
+  [[nodiscard]] bool ends_chain(const Step& step) const;
   void send(Step step);
   void on_step(StepSender::Outcome outcome);
   void apply_done(const Step& step, StepReply reply, Term term);

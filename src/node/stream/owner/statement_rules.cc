@@ -84,10 +84,15 @@ void add_look_ahead(Step& step, sql::TransactionControl control, LookAheadFn& lo
   }
 }
 
+bool is_blank_reply(const StatementReply& reply) {
+  return reply && std::holds_alternative<std::monostate>(reply->result.outcome) &&
+         reply->counters.rows_affected == 0;
+}
+
 // The statements of a request with a key commit only at its end.
 bool may_commit(const Step& step) {
   if (step.commands.empty()) return step.kind == Step::Kind::end_request;
-  return !step.key &&
+  return (!step.key || step.ends_request) &&
          (!step.expects_transaction || std::ranges::any_of(step.commands, may_end_transaction));
 }
 

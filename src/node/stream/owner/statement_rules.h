@@ -30,6 +30,8 @@ namespace lockstep::node {
 // `control` is that of the first command.
 void add_look_ahead(Step& step, sql::TransactionControl control, LookAheadFn& look_ahead,
                     std::size_t statements_max);
+// Whether the statement has succeeded without columns and without changing a row.
+[[nodiscard]] bool is_blank_reply(const StatementReply& reply);
 // Returns false only if it is certain that the step commits nothing.
 [[nodiscard]] bool may_commit(const Step& step);
 

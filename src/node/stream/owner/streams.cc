@@ -130,6 +130,10 @@ const sql::StreamState& Streams::state(StreamId id) const {
   return stream(id).state();
 }
 
+bool Streams::has_stored_outcomes(StreamId id) const {
+  return stream(id).has_stored_outcomes();
+}
+
 bool Streams::has_run_ahead(StreamId id) const {
   return stream(id).has_run_ahead();
 }
