@@ -46,6 +46,9 @@ bool Streams::is_autocommit(StreamId /*id*/) const {
 const sql::StreamState& Streams::state(StreamId /*id*/) const {
   std::abort();
 }
+bool Streams::has_stored_outcomes(StreamId /*id*/) const {
+  std::abort();
+}
 bool Streams::has_run_ahead(StreamId /*id*/) const {
   std::abort();
 }

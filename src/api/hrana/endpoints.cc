@@ -87,11 +87,14 @@ void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipel
   node::Streams& streams = context.node.streams();
   if (!streams.can_own()) return pass_on(context, std::move(exchange));
   node::StreamRequest request = request_of(*exchange, pipeline);
-  auto done = [&context, &streams, exchange = std::move(exchange)](node::RequestEnd end) mutable {
+  auto done = [&context, &streams, exchange = std::move(exchange),
+               outline = outline_of(pipeline)](node::RequestEnd end) mutable {
     if (!end && end.error().kind == node::StreamError::Kind::busy && !streams.can_own())
       return serve_later(context, std::move(exchange), std::move(end.error().text));
     if (!end) return refuse(*exchange, failure_of(end.error()));
-    if (*end) return exchange->responder.answer(repeated_response(endpoint_of(*exchange), **end));
+    if (*end)
+      return exchange->responder.answer(
+          repeated_response(outline, client_options_of(exchange->request), **end));
     refuse(*exchange, failure(kStreamExpired,
                               "the stream has expired, and nothing was committed with this "
                               "Idempotency-Key; run the transaction again"));

@@ -67,6 +67,7 @@ class RequestRunner {
     OvertakenTables* overtaken = nullptr;
     // If not null, it is overwritten with the trace of this run. `keys` must not refer to it.
     StatementTrace* trace = nullptr;
+    bool is_shared = false;  // The open transaction is a batch's, and not the stream's.
   };
   // Runs a statement of a stream (sql/stream.h), which may begin or end a transaction.
   Result<StatementOutcome> run_for_stream(const wire::Command& command, StreamMode mode,
