@@ -34,6 +34,9 @@ namespace {
 // A client that only closes its half of the connection still gets the response to a short request.
 constexpr Tunable<Duration> kHalfCloseGrace{"hrana_half_close_grace", milliseconds(100)};
 
+// More than the response to a chain whose outcomes are short enough to be stored.
+constexpr std::size_t kChainResponseBytesMax = std::size_t{1} << 20U;
+
 // The statements of a `sequence`.
 struct SequenceReader {
   explicit SequenceReader(std::shared_ptr<const std::string> sql)
@@ -431,8 +434,10 @@ ResponseBody render_chain(const Pipeline& pipeline, const ClientOptions& options
 void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline,
                   std::optional<Baton> baton, node::StreamRequest request) {
   const bool has_key = request.key.has_value();
-  // After a loss, begin_after_loss() may add a statement.
-  if (has_key && (!baton || baton->loss == Loss::none))
+  // After a loss, begin_after_loss() may add a statement. Stored outcomes are never refused, so
+  // their JSON must fit into a response.
+  if (has_key && (!baton || baton->loss == Loss::none) &&
+      kResponseBytesMax() >= kChainResponseBytesMax)
     request.chain_length = static_cast<std::uint32_t>(chain_length(pipeline));
   exchange->context.node.streams().begin_request(stream, std::move(request));
   std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline), std::move(baton),
