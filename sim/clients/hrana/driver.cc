@@ -145,6 +145,15 @@ void Driver::add_transaction(Job& job, bool has_session_objects) {
         {.role = Role::commit, .sql = kCommits.at(profile_.is_custom ? end % kCommits.size() : 0)});
 }
 
+// Those of several clients meet in a batch, where each must keep its own settings and outcome.
+void Driver::add_autocommit_writes(Job& job) {
+  if (often(40))
+    job.drafts.push_back({.role = Role::setting,
+                          .sql = often(70) ? "PRAGMA foreign_keys=on" : "PRAGMA foreign_keys=off"});
+  for (std::uint64_t left = rng_.between(2, 4); left > 0; --left)
+    job.drafts.push_back(often(15) ? generator_.conflicting_write() : generator_.independent(true));
+}
+
 // One request reads, writes, ends the transaction if there is one, and goes on writing. A fault or
 // a retry can then meet it between any two of these.
 void Driver::add_long_request(Job& job) {
@@ -206,6 +215,10 @@ void Driver::make_deferred_transaction(Drafts& drafts) {
 Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
   Job job{.closes = !often(profile_.keeps_stream)};
   has_described_ = false;
+  if (generator_.is_autocommit_focus()) {
+    add_autocommit_writes(job);
+    return job;
+  }
   // These are short, so that many survive a repeat after others of their kind have passed them.
   if (generator_.depends_on_order() && often(50)) {
     job.drafts = generator_.ordered();

@@ -76,6 +76,7 @@ class Driver {
   bool often(unsigned percent) { return rng_.chance(percent, 100); }
   void add_transaction(Job& job, bool has_session_objects);
   void add_actions(Job& job, bool only_reads, bool has_session_objects);
+  void add_autocommit_writes(Job& job);
   void add_long_request(Job& job);
   void add_joined_transaction(Job& job, const Draft& begin);
   void add_joined_transactions(Job& job);

@@ -81,6 +81,7 @@ class HranaClients::Run {
       // Such a leader has constraint errors from rows that never commit.
       const std::optional<std::size_t> doomed = rng_.chance(3, 4) ? doomed_leader() : std::nullopt;
       if (doomed) shared_.generator.focus_on_name();
+      if (autocommit_rng_.chance(1, 8)) shared_.generator.focus_on_autocommit();
       start_jobs(doomed);
       schedule_burst();
     });
@@ -88,6 +89,7 @@ class HranaClients::Run {
 
   void start_jobs(std::optional<std::size_t> target) {
     std::uint64_t left = shared_.has_schema ? rng_.between(2, 4) : 1;
+    if (shared_.has_schema && shared_.generator.is_autocommit_focus()) left = kApplications;
     const std::size_t first = rng_.below(kApplications);
     for (std::size_t i = 0; i < kApplications && left > 0; ++i) {
       hrana::Application& each = applications_[(first + i) % kApplications];
@@ -166,6 +168,7 @@ class HranaClients::Run {
 
   World& world_;
   Rng rng_;
+  Rng autocommit_rng_ = rng_.derive("autocommit bursts");
   hrana::Shared shared_;
   const TimePoint began_;
   std::deque<hrana::Application> applications_;

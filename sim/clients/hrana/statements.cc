@@ -230,6 +230,7 @@ void SqlGenerator::change_focus() {
   focus_row_ = draw(1, kHotRows);
   is_race_ = rng_.chance(1, 3);
   is_insert_focus_ = rng_.chance(1, 3);
+  is_autocommit_focus_ = false;
   ++focus_claim_;
 }
 

@@ -53,6 +53,9 @@ class SqlGenerator {
   void focus_on_rowid() { focus_on_inserts(1); }
   // Whether all actions compete for the same rows, until the next change of focus.
   [[nodiscard]] bool is_race() const { return is_race_; }
+  // Until the next change of focus, all jobs are writes that commit by themselves.
+  void focus_on_autocommit() { is_autocommit_focus_ = true; }
+  [[nodiscard]] bool is_autocommit_focus() const { return is_autocommit_focus_; }
   // What an application does in one place of its code.
   Drafts action(bool only_reads);
   // An action of ordered_statements.h. Precondition: depends_on_order().
@@ -102,6 +105,7 @@ class SqlGenerator {
   std::int64_t focus_row_ = 1;
   bool is_race_ = false;
   bool is_insert_focus_ = false;
+  bool is_autocommit_focus_ = false;
   std::int64_t focus_claim_ = 0;  // A name that no row of hr_claims had before this focus.
   std::int64_t next_tag_ = kFirstTag;
 };
