@@ -80,7 +80,8 @@ Response preflight_response(const HandlerOptions& options) {
   if (options.http_allow_origin.empty()) return response;
   response.headers.emplace_back("Access-Control-Allow-Methods", "DELETE");
   response.headers.emplace_back("Access-Control-Allow-Headers",
-                                "Authorization, Idempotency-Key, Last-Event-ID, X-Request-Id");
+                                "Authorization, Idempotency-Key, Last-Event-ID, X-Request-Id, "
+                                "X-Lockstep-Position, X-Lockstep-Read-Level");
   return response;
 }
 
@@ -263,7 +264,8 @@ Headers common_headers(const HandlerOptions& options) {
   if (!options.http_allow_origin.empty()) {
     headers.emplace_back("Access-Control-Allow-Origin", options.http_allow_origin);
     headers.emplace_back("Access-Control-Expose-Headers",
-                         "X-Request-Id, X-Rqlite-Served-By, X-Rqlite-Version, Warning");
+                         "X-Lockstep-Position, X-Request-Id, X-Rqlite-Served-By, X-Rqlite-Version, "
+                         "Warning");
   }
   if (options.access) {
     headers.emplace_back("Access-Control-Allow-Credentials", "true");

@@ -136,7 +136,7 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       streams(env, options.streams, {options.secure_random, rng.derive("streams")},
               {options.self, nonce(rng, "owner"), consensus, applier, reads, read_pool, forwarder,
                step_server, step_link, [this] { return out_of_service(); },
-               [this] { return is_lagging(); }}),
+               [this] { return is_lagging(); }, [this] { return serves_session_reads(); }}),
       readiness(env, reads, applier, consensus),
       membership(env, options, consensus, proposer),
       joiner(env, options, is_new, nonce(rng, "joiner"), consensus,
@@ -233,7 +233,11 @@ Consensus::Listener Node::State::consensus_listener() {
 
 Applier::Listener Node::State::applier_listener() {
   return {.applied = [this](raft::Position at) { proposer.applied(at); },
-          .applying = std::bind_front(&Forwarder::committed, &forwarder),
+          .applying =
+              [this](std::span<const raft::Entry> entries) {
+                reads.will_apply(entries.back().index);
+                forwarder.committed(entries);
+              },
           .stands = [this](LogIndex at, std::uint64_t hash) { comparison.applied(at, hash); },
           .job_done =
               [this] {

@@ -88,6 +88,8 @@ struct Node::State {
   [[nodiscard]] bool is_in_touch() const;
   // A linearizable read here would wait much longer than at the leader.
   [[nodiscard]] bool is_lagging() const;
+  // This node leads or has recently heard from the leader, and keeps up with the log.
+  [[nodiscard]] bool serves_session_reads() const;
   // The leader's applied index if this node is a stalled follower (node/read/stall.h).
   [[nodiscard]] std::optional<LogIndex> stalled_behind() const;
   // This node serves nothing; the error to answer with.

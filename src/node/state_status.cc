@@ -77,6 +77,16 @@ bool Node::State::is_lagging() const {
          node::is_lagging(consensus.core().leader_contact(), lag.current_at(applier.applied()));
 }
 
+// This bounds how stale a session read usually is. No guarantee depends on it.
+bool Node::State::serves_session_reads() const {
+  const raft::Core& core = consensus.core();
+  if (!readiness.caught_up() || !is_in_touch()) return false;
+  if (core.role() == raft::Role::leader) return core.term_at(applier.applied()) == core.term();
+  const std::optional<TimePoint> contact = core.leader_contact();
+  return contact && env.clock.now() - *contact < options.raft.election_timeout && can_tell_lag &&
+         !is_lagging();
+}
+
 std::optional<LogIndex> Node::State::stalled_behind() const {
   if (consensus.core().role() == raft::Role::leader && !LOCKSTEP_BUG(stalled_leader_unready))
     return std::nullopt;

@@ -32,7 +32,8 @@ TEST_F(HandlerTest, a_preflight_allows_every_method_and_header_that_the_api_uses
       if (name.starts_with("Access-Control-Allow-")) allowed += value + "; ";
   EXPECT_EQ(allowed,
             "OPTIONS, GET, POST; Content-Type; *; DELETE; "
-            "Authorization, Idempotency-Key, Last-Event-ID, X-Request-Id; ");
+            "Authorization, Idempotency-Key, Last-Event-ID, X-Request-Id, "
+            "X-Lockstep-Position, X-Lockstep-Read-Level; ");
   EXPECT_TRUE(header_of(get("/status"), "Access-Control-Expose-Headers").contains("X-Request-Id"));
 }
 

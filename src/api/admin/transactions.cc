@@ -141,6 +141,11 @@ void write_transactions(MetricsText& out, const node::StreamsStatus& status) {
              "committed, rolled_back, conflict, timed_out, aborted or unknown.");
   for (const auto& [outcome, count] : counts_by_outcome(status.ended))
     out.sample(count, {{"outcome", outcome}});
+  out.family("lockstep_session_reads_total", "counter",
+             "Reads that asked for the level session since the node last opened its storage, by "
+             "the level that they got: session or linearizable. A transaction counts once.");
+  out.sample(status.session_reads.session, {{"level", "session"}});
+  out.sample(status.session_reads.linearizable, {{"level", "linearizable"}});
   write_suspensions(out, status);
   write_conflicts(out, status);
 }

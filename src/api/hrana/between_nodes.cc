@@ -11,6 +11,7 @@
 #include "api/request/aside.h"
 #include "api/request/client_options.h"
 #include "api/request/replies.h"
+#include "api/request/session_headers.h"
 #include "base/instruments.h"
 #include "node/stream/streams.h"
 
@@ -102,7 +103,10 @@ void ask_owner(Context& context, ExchangePtr exchange, NodeId owner, LostFn on_l
     if (std::string key = key_of(asked->request).value(); !key.empty())
       forward.headers.emplace_back("idempotency-key", std::move(key));
     for (const auto& header : asked->request.headers)
-      if (header.first == kOptionsHeader) forward.headers.push_back(header);
+      if (header.first == kOptionsHeader || header.first == kReadLevelHeader ||
+          header.first == kPositionHeader)
+        forward.headers.push_back(header);
+    forget_position(*asked);
     forward.body = std::move(body);
     context.options.counters->passed_on(asked->route);
     auto demand = asked->request.demand;

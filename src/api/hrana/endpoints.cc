@@ -17,6 +17,7 @@
 #include "api/request/identity.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
+#include "api/request/session_headers.h"
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "base/no_memory.h"
@@ -78,7 +79,8 @@ node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipelin
           .key = key_for(exchange, pipeline),
           .may_write = access == nullptr || access->may(kWriteRule, exchange.user),
           .credentials = credentials_of(exchange),
-          .is_relayed = is_relayed(exchange)};
+          .is_relayed = is_relayed(exchange),
+          .read_session = exchange.read_session};
 }
 
 // The lookup fences `stream`, so a request with this key that has not committed by now never will.
@@ -119,6 +121,7 @@ void doubt_errors(Exchange& exchange, std::string cause) {
 
 void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipeline, Baton baton,
                         LostStream lost) {
+  forget_position(*exchange);
   if (is_for_owner(*exchange)) return exchange->responder.answer(stream_missing(lost));
   if (has_key(*exchange)) {
     if (lost.may_run) doubt_errors(*exchange, lost.cause);
@@ -203,6 +206,7 @@ void continue_here(Context& context, ExchangePtr exchange, Pipeline pipeline, Ba
   }
   LostStream lost{.cause = "node " + context.self.value + " no longer has it"};
   if (Sessions::Spent* const found = sessions.find_spent(baton, exchange->user)) {
+    if (found->was_used) forget_position(*exchange);
     // With a key, the outcome of the earlier request can be told instead.
     const bool reports = !has_key(*exchange) && !std::exchange(found->is_reported, true);
     const Sessions::Spent spent = *found;
@@ -302,6 +306,8 @@ void serve_version(Context&, ExchangePtr exchange) {
 }
 
 void serve_pipeline(Context& context, ExchangePtr exchange) {
+  if (const Status begun = begin_read_session(*exchange); !begun)
+    return refuse(*exchange, failure(kInvalidRequest, begun.error().text));
   if (const auto key = key_of(exchange->request); !key)
     return refuse(*exchange, failure(kInvalidRequest, key.error().text));
   if (const auto other = check_cluster(context, exchange->request))

@@ -13,6 +13,10 @@
 #include "node/common/lifeline.h"
 #include "node/node.h"
 
+namespace lockstep::node {
+class ReadSession;
+}
+
 namespace lockstep::api {
 
 namespace hrana {
@@ -74,10 +78,11 @@ struct Exchange {
   bool sent_again = false;  // only with the bug forward_retried
   std::string user = {};    // whose password this node has checked; "": nobody's
   std::optional<ReadAt> read_at = {};
-  std::shared_ptr<JsonStream> stream = {};       // of the read under way
-  std::shared_ptr<void> memory = {};             // see HandlerOptions::take_memory
-  std::optional<wire::AttemptId> attempt = {};   // If another node has forwarded it as one.
-  std::optional<TimePoint> retrying_since = {};  // When it first had to wait for a leader.
+  std::shared_ptr<JsonStream> stream = {};               // of the read under way
+  std::shared_ptr<void> memory = {};                     // see HandlerOptions::take_memory
+  std::optional<wire::AttemptId> attempt = {};           // If another node has forwarded it as one.
+  std::optional<TimePoint> retrying_since = {};          // When it first had to wait for a leader.
+  std::shared_ptr<node::ReadSession> read_session = {};  // See session_headers.h.
 
   // Nobody wants the answer any more.
   [[nodiscard]] bool client_left() const {

@@ -8,6 +8,7 @@
 #include "api/request/long_answers.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
+#include "api/request/session_headers.h"
 #include "base/bugs.h"
 #include "base/instruments.h"
 #include "sql/answer_codec.h"
@@ -175,6 +176,7 @@ void send(Context& context, ExchangePtr exchange, std::string body) {
       is_unlimited ? exchange->params.timeout : deadline_of(*exchange) - context.clock.now();
   if (is_write) exchange->await_write();
   context.options.counters->passed_on(exchange->route);
+  forget_position(*exchange);
   auto forward = forward_of(*exchange, std::move(body));
   auto demand = exchange->request.demand;
   const auto limit = is_unlimited ? node::ForwardLimit::silence : node::ForwardLimit::total;

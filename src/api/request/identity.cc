@@ -49,6 +49,10 @@ const std::shared_ptr<const Headers>& hrana_headers(Context& context, const Requ
                                              : context.common_headers;
 }
 
+const std::string& cluster_text(Context& context) {
+  return identity_of(context).text;
+}
+
 void add_node_facts(const Context& context, const Request& request, Response& response) {
   const std::string self = token_of(context.self);
   if (client_options_of(request).identity) response.headers.emplace_back(kNodeHeader, self);

@@ -13,6 +13,9 @@ namespace lockstep::api {
 // The headers of every response to this Hrana request, with the identity if it asks for that.
 const std::shared_ptr<const Headers>& hrana_headers(Context& context, const Request& request);
 
+// The value of X-Lockstep-Cluster-Id. It is empty while this node is in no cluster.
+const std::string& cluster_text(Context& context);
+
 // Adds what a request to /health asks about this node and another one. That route needs no login,
 // so a node is named by a hash of its ID, and the cluster is not named.
 void add_node_facts(const Context& context, const Request& request, Response& response);

@@ -1,5 +1,6 @@
 #include "node/read/reader.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/bugs.h"
@@ -21,6 +22,7 @@ ReadGate::ReadGate(env::Env env, RequestSeeds seeds, std::uint32_t run, Consensu
       proposer_(proposer),
       applier_(applier),
       pool_(pool),
+      visible_(std::make_shared<VisibleIndex>(applier.applied().value)),
       remote_(env, run, consensus, [this](IndexFn asked) { ask_core(std::move(asked)); }) {}
 
 void ReadGate::read(ReadLevel level, std::string command, Duration wait, ReadTerms terms,
@@ -61,6 +63,10 @@ void ReadGate::linearizable(std::string command, Duration wait, ReadTerms terms,
 void ReadGate::ask_index(Duration wait, IndexFn done) {
   if (consensus_.core().role() == raft::Role::leader) return ask_core(std::move(done));
   remote_.ask(env_.clock.now() + wait, std::move(done));
+}
+
+void ReadGate::will_apply(LogIndex last) {
+  visible_->store(std::max(visible_->load(), last.value));
 }
 
 void ReadGate::ask_core(IndexFn done, const std::optional<raft::Asker>& asker) {

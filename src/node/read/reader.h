@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 #include <string>
 
 #include "env/env.h"
@@ -14,6 +15,7 @@
 #include "node/common/types.h"
 #include "node/consensus/consensus.h"
 #include "node/read/read_pool.h"
+#include "node/read/read_session.h"
 #include "node/read/remote_reads.h"
 #include "node/write/applier.h"
 #include "node/write/proposer.h"
@@ -37,6 +39,9 @@ class ReadGate {
   void status_changed() { remote_.status_changed(); }
   // Whether this request id was given here (and so is answered through granted() or refused()).
   [[nodiscard]] bool owns(raft::RequestId id) const { return asked_.contains(id); }
+  // The committed entries up to `last` are about to be applied.
+  void will_apply(LogIndex last);
+  [[nodiscard]] std::shared_ptr<const VisibleIndex> visible() const { return visible_; }
 
  private:
   using IndexFn = std::move_only_function<void(Result<LogIndex>)>;
@@ -50,6 +55,7 @@ class ReadGate {
   Proposer& proposer_;
   Applier& applier_;
   ReadPool& pool_;
+  const std::shared_ptr<VisibleIndex> visible_;
   std::map<raft::RequestId, IndexFn> asked_;
   RemoteReads remote_;
   // Read ids are apart from the proposer's.

@@ -95,6 +95,10 @@ struct StepReply {
   bool keys_are_reserved = false;
   LogIndex seen = {};
 
+  // These two are for every status, and are not encoded (step_position.h).
+  bool is_confirmed = false;  // An entry that follows all that the step has seen is committed.
+  std::optional<Position> position = {};
+
   [[nodiscard]] bool ends_with_error() const {
     return !results.statements.empty() && sql::failed(results.statements.back());
   }

@@ -5,6 +5,7 @@
 
 #include "base/instruments.h"
 #include "node/stream/step_codec.h"
+#include "node/stream/step_position.h"
 #include "sql/long_result.h"
 
 namespace lockstep::node {
@@ -45,7 +46,7 @@ void StepLink::send(Step step, Terms terms, StepFn done) {
   if (consensus_.core().role() == raft::Role::leader)
     return server_.serve(std::move(step),
                          {.may_write = terms.may_write, .demand = std::move(terms.demand)},
-                         std::move(done));
+                         with_position(consensus_, std::move(done)));
   const bool is_long = bytes_of(step) >= kLongStepBytes();
   convert(
       is_long, [step = std::move(step)] { return encode_step(step); },
@@ -74,19 +75,23 @@ void StepLink::on_outcome(AttemptOutcome outcome, bool may_commit, StepFn done) 
     return done(without_outcome(is_undecided ? undecided : retry, std::move(outcome).error().text));
   }
   std::string bytes;
+  std::optional<Position> position;
   if (auto* const reply = std::get_if<wire::ForwardReply>(&*outcome)) {
     // The leader's API has turned it away, for example for lack of memory.
     if (reply->status != kStepServed) return done(without_outcome(retry, std::move(reply->body)));
     bytes = std::move(reply->body);
+    position = position_in(*reply);
   } else if (auto& result = std::get<Committed>(*outcome).result) {
     bytes = std::move(*result);
+    position = Position{.index = std::get<Committed>(*outcome).index, .is_current = true};
   } else {
     return done(without_outcome(undecided, "the leader's response with a large result was lost"));
   }
   const bool is_long = bytes.size() >= kLongStepBytes();
   convert(
       is_long, [bytes = std::move(bytes)] { return decode_step_reply(bytes); },
-      [then = std::move(done)](Result<StepReply> reply) mutable {
+      [position, then = std::move(done)](Result<StepReply> reply) mutable {
+        if (reply) reply->position = position;
         then(reply ? std::move(*reply) : without_outcome(undecided, std::move(reply).error().text));
       });
 }
@@ -96,12 +101,14 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
   StepFn respond = [this, done = std::move(done)](StepReply reply) mutable {
     const bool is_long = sql::is_long(reply.results) || reply.response.has_value();
     const bool is_undecided = reply.status == StepReply::Status::undecided;
+    const std::optional<Position> position = reply.position;
     convert(
         is_long, [reply = std::move(reply)] { return encode_step_reply(reply); },
-        [is_undecided, then = std::move(done)](std::string body) mutable {
+        [is_undecided, position, then = std::move(done)](std::string body) mutable {
           wire::ForwardReply response;
           response.status = is_undecided ? wire::kUndecided : kStepServed;
           response.body = std::move(body);
+          put_position(position, response);
           then(std::move(response));
         });
   };
@@ -113,7 +120,8 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
       [this, terms = std::move(terms), respond = std::move(respond)](Result<Step> step) mutable {
         if (!step)
           return respond(without_outcome(StepReply::Status::failed, std::move(step).error().text));
-        server_.serve(std::move(*step), std::move(terms), std::move(respond));
+        server_.serve(std::move(*step), std::move(terms),
+                      with_position(consensus_, std::move(respond)));
       });
 }
 

@@ -319,6 +319,7 @@ void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
     if (hold.commits && guest.transaction)
       conflicts_.committed(guest.transaction->record.statements, guest.transaction->rows);
     if (hold.commits) drop_transaction(guest);
+    guest.running->reply->is_confirmed = hold.commits;
     return finish(guest);
   }
   // The executor has dropped the stream's connection, or holds one that may be ahead of the log.
@@ -375,6 +376,7 @@ void StepServer::finish(Guest& guest) {
         return reply(guest, step_to_retry(answer.error().text));
       }
       if (guest.hold) guest.hold->is_confirmed = true;
+      guest.running->reply->is_confirmed = true;
       finish(guest);
     }));
   }));

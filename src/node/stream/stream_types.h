@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "node/read/read_session.h"
 #include "sql/stream.h"
 #include "sql/util/lane_locks.h"
 
@@ -73,6 +74,8 @@ struct StreamRequest {
   // caller can make its response from their outcomes, so a key may store those instead.
   std::uint32_t chain_length = 0;
   bool is_relayed = false;  // A node that cannot own streams has passed it to this leader.
+  // Null unless the client names a read level. The stream tells it what each statement has shown.
+  std::shared_ptr<ReadSession> read_session = nullptr;
 };
 
 // The response that the key's request had the first time, or nullopt if it was not carried out
@@ -136,6 +139,11 @@ struct StreamsStatus {
     std::uint64_t aborted = 0;
     std::uint64_t unknown = 0;
   } ended = {};
+  // Reads that asked for the level `session` since the node was opened, by the level that they got.
+  struct SessionReads {
+    std::uint64_t session = 0;
+    std::uint64_t linearizable = 0;
+  } session_reads = {};
 };
 
 }  // namespace lockstep::node

@@ -61,6 +61,7 @@ class Streams {
     StepLink& link;
     std::function<std::optional<Error>()> out_of_service;
     std::function<bool()> is_lagging;
+    std::function<bool()> serves_session_reads;
   };
   struct Owner {
     std::string user = {};    // For status().
@@ -94,6 +95,9 @@ class Streams {
   // Precondition: is_open(), or the stream has a request.
   [[nodiscard]] const sql::StreamState& state(StreamId id) const;
 
+  // For StreamRequest::read_session. See ReadSession for the arguments.
+  [[nodiscard]] std::shared_ptr<ReadSession> new_read_session(
+      bool wants_session_reads, std::optional<LogIndex> from_client) const;
   // Precondition: is_open(), and the stream has no request.
   void begin_request(StreamId id, StreamRequest request);
   // `command` is a statement as sql/stream.h describes it, without a key. `look_ahead` may be

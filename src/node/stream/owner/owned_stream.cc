@@ -9,6 +9,7 @@
 #include "base/instruments.h"
 #include "node/consensus/consensus.h"
 #include "node/stream/owner/statement_rules.h"
+#include "node/stream/step_position.h"
 #include "node/write/applier.h"
 #include "sql/util/sql_text.h"
 
@@ -95,6 +96,9 @@ bool OwnedStream::handle_control() {
   const Control control = statement_->control;
   const bool ends = control == Control::commit || control == Control::rollback;
   if (transaction_.has_failed()) {
+    // No position says what has caused a failure that is only reported now.
+    if (transaction_.mode() == ClientTransaction::Mode::failed && request_->given.read_session)
+      request_->given.read_session->forget();
     StreamError error = transaction_.failure();
     if (ends) transaction_.leave();
     if (!ends) error.text += ". Statements are refused until ROLLBACK";
@@ -323,6 +327,7 @@ void OwnedStream::start_read() {
        .started = statement_->started,
        .demand = read_demand_,
        .parts = statement_->parts,
+       .session = request_->given.read_session.get(),
        .done = [this](Result<StreamReader::Outcome> outcome) { on_read(std::move(outcome)); }});
 }
 
@@ -461,6 +466,8 @@ void OwnedStream::on_step(StepSender::Outcome outcome) {
   work_ = Work::none;
   const Step& step = outcome.step;
   StepReply& reply = outcome.reply;
+  if (request_ && request_->given.read_session && !step.is_handover())
+    observe_step(*request_->given.read_session, reply);
   const bool is_left_open = outcome.is_left_open();
   if (outcome.is_stopped()) {
     apply_failure(step, *outcome.stop, true);

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "node/common/settings.h"
 #include "node/consensus/consensus.h"
+#include "node/read/reader.h"
 #include "node/stream/owner/leader_wait.h"
 #include "node/stream/owner/owned_stream.h"
 #include "node/stream/step_link.h"
@@ -142,6 +143,11 @@ bool Streams::has_used_writer(StreamId id) const {
   return stream(id).has_used_writer();
 }
 
+std::shared_ptr<ReadSession> Streams::new_read_session(bool wants_session_reads,
+                                                       std::optional<LogIndex> from_client) const {
+  return std::make_shared<ReadSession>(wants_session_reads, from_client, parts_.gate.visible());
+}
+
 void Streams::begin_request(StreamId id, StreamRequest request) {
   OwnedStream& s = stream(id);
   s.begin_request(std::move(request));
@@ -207,7 +213,8 @@ void Streams::serve_step(wire::Forward request, bool may_write, std::shared_ptr<
 StreamsStatus Streams::status() const {
   StreamsStatus status{.open = streams_.size(),
                        .read_transactions = services_->snapshots.taken(),
-                       .ended = services_->ended};
+                       .ended = services_->ended,
+                       .session_reads = services_->reader.session_reads()};
   for (const auto& [id, s] : streams_) s->add_to(status);
   status.forwarded = parts_.forwarder.pending();
   parts_.server.add_to(status);
