@@ -85,11 +85,22 @@ Shared::Shared(World& of)
       limits.response_bytes.value_or(limits.stored_response_bytes.value_or(0)));
 }
 
+Moment Shared::now(std::optional<LogIndex> position) const {
+  Moment moment = watch.now();
+  if (position > moment.committed)
+    world.violations().report(world.now(), "Hrana protocol violated",
+                              fmt::format("a client got position {}, but the commit index is {}",
+                                          position->value, moment.committed.value));
+  moment.position = position.value_or(moment.committed);
+  return moment;
+}
+
 Transcript& Shared::new_stream() {
   return streams.emplace_back(world.violations(), options, streams.size());
 }
 
-std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange) const {
+std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange,
+                                    std::optional<LogIndex> position) const {
   if (exchange.fate == Fate::refused) stream.connection_refused();
   if (exchange.fate == Fate::timed_out) stream.no_response();
   if (exchange.fate != Fate::answered) return std::nullopt;
@@ -103,7 +114,7 @@ std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange
         fmt::format("Hrana stream {}: {}", stream.number(), reply.error().text));
     return std::nullopt;
   }
-  stream.receive(*reply, now());
+  stream.receive(*reply, now(position));
   return std::move(*reply);
 }
 
@@ -111,6 +122,8 @@ Application::Application(Shared& shared, Rng rng)
     : shared_(shared),
       rng_(rng),
       asks_for_facts_(rng.derive("facts").chance(1, 3)),
+      has_session_reads_(shared.world.rng().derive("session reads").chance(1, 3) &&
+                         rng.derive("session reads").chance(2, 3)),
       profile_(draw_profile(rng_)),
       route_(static_cast<Route>(rng_.below(3))),
       node_(rng_.below(shared.world.size())) {}
@@ -350,13 +363,18 @@ void Application::send(Call call, Then then) {
       is_long && (!call.key.empty() || call.statements().front().role == Role::begin_immediate);
   if (shared_.has_schema && often(is_fragile ? 40 : is_long ? 10 : 1))
     cancel_writes_soon(world, rng_);
-  stream_->send(std::move(call), shared_.now());
+  stream_->send(std::move(call), shared_.now(position_.index()));
   if (!can_hedge || !often(commits ? 45 : is_long ? 30 : 5))
     return attempt(request, 1, std::move(then));
   // A proxy repeats the request while the first copy is under way, and drops that copy's response.
-  world.clients().send(next_node(1), request, world.swarm().client_timeout, [](const Exchange&) {});
+  world.clients().send(next_node(1), with_read_level(request), world.swarm().client_timeout,
+                       [](const Exchange&) {});
   stream_->no_response();
   repeat_after(microseconds(rng_.below(1'000)), request, 1, std::move(then));
+}
+
+api::Request Application::with_read_level(const api::Request& request) const {
+  return has_session_reads_ ? position_.added_to(request) : request;
 }
 
 void Application::repeat_after(Duration pause, const api::Request& request, unsigned number,
@@ -389,8 +407,10 @@ void Application::attempt(const api::Request& request, unsigned number, Then the
   auto done = [this, request, number, loses_response,
                then = std::move(then)](const Exchange& exchange) mutable {
     const bool was_open = stream_->is_open();
-    const std::optional<Reply> reply =
-        shared_.record(*stream_, loses_response ? Exchange{} : exchange);
+    const Exchange lost;
+    const Exchange& received = loses_response ? lost : exchange;
+    position_.update(received);
+    const std::optional<Reply> reply = shared_.record(*stream_, received, position_.index());
     const Call& sent = stream_->call();
     if (reply && reply->status == 200 && sent.flaw == Flaw::none) {
       used_baton_ = was_open ? baton_ : "";
@@ -408,7 +428,7 @@ void Application::attempt(const api::Request& request, unsigned number, Then the
     if (!repeats || shared_.world.now() + pause >= shared_.until) return then(reply);
     repeat_after(pause, request, number, std::move(then));
   };
-  world.clients().send(node, request, timeout, std::move(done));
+  world.clients().send(node, with_read_level(request), timeout, std::move(done));
 }
 
 }  // namespace lockstep::sim::hrana

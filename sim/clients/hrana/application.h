@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/rng.h"
+#include "sim/clients/hrana/client_position.h"
 #include "sim/clients/hrana/cluster_watch.h"
 #include "sim/clients/hrana/driver.h"
 #include "sim/clients/hrana/server_limits.h"
@@ -22,10 +23,12 @@ namespace lockstep::sim::hrana {
 // What all clients of a run share.
 struct Shared {
   explicit Shared(World& of);
-  [[nodiscard]] Moment now() const { return watch.now(); }
+  // `position` is that of a client with session reads.
+  [[nodiscard]] Moment now(std::optional<LogIndex> position = {}) const;
   Transcript& new_stream();
   // Gives the exchange to the transcript. Returns the reply if there is a well-formed one.
-  std::optional<Reply> record(Transcript& stream, const Exchange& exchange) const;
+  std::optional<Reply> record(Transcript& stream, const Exchange& exchange,
+                              std::optional<LogIndex> position = {}) const;
 
   World& world;
   const Transcript::Options options;
@@ -78,15 +81,18 @@ class Application {
   Duration draw_pause();
   std::size_t next_node(unsigned attempt);
   void continue_on_successor();
+  [[nodiscard]] api::Request with_read_level(const api::Request& request) const;
 
   Shared& shared_;
   Rng rng_;
   const bool asks_for_facts_;
+  const bool has_session_reads_;
   const Profile profile_;
   Driver driver_{profile_, shared_.generator, rng_};
   const Route route_;
   std::size_t node_;
   bool is_idle_ = true;
+  ClientPosition position_;
 
   Job job_;
   bool roams_ = false;  // A load balancer sends each request to another node.

@@ -40,7 +40,7 @@ Moment ClusterWatch::now() const {
   const auto& committed = world_.raft_oracle().committed();
   Moment moment = counts_;
   moment.time = world_.now();
-  moment.committed = LogIndex{committed.size()};
+  moment.committed = moment.position = LogIndex{committed.size()};
   moment.proposals = world_.write_oracle().stream_proposals().size();
   if (!committed.empty()) moment.oldest_term = committed.back().term;
   moment.newest_term = std::max(moment.newest_term, moment.oldest_term);

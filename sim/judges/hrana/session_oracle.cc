@@ -199,6 +199,9 @@ class SessionOracle {
         return contradict(fmt::format("ran while the commit index went from {} to {}",
                                       transaction.began.committed.value,
                                       transaction.ended.committed.value));
+      if (entry.index > transaction.ended.position)
+        return contradict(
+            fmt::format("left its client at position {}", transaction.ended.position.value));
       if (const Statement* const missing = write_outside(transaction, entry.tags))
         return contradict("lacks " + missing->text());
       note_key(transaction.key, stream, entry);
@@ -310,13 +313,19 @@ class SessionOracle {
         static_cast<std::size_t>(std::ranges::find(transaction.events, true, &Event::is_on_writer) -
                                  transaction.events.begin()));
     const std::size_t floor = streams_[stream].floor;
-    const std::size_t oldest = std::max(floor, state_at(transaction.began.committed));
-    const auto snapshot =
-        find_state(stream, transaction, is_committed ? all : on_snapshot, oldest,
-                   std::max(oldest, state_at(transaction.ended.committed)), false);
+    const std::size_t current = std::max(floor, state_at(transaction.began.committed));
+    // A commit on the writer has checked the reads before it, whatever their level was.
+    const bool is_checked =
+        is_committed && std::ranges::any_of(transaction.events, [](const Event& each) {
+          return each.statement.role == Role::begin_immediate && each.outcome.is_ok();
+        });
+    const std::size_t oldest =
+        is_checked ? current : std::max(floor, state_at(transaction.began.position));
+    const auto snapshot = find_state(stream, transaction, is_committed ? all : on_snapshot, oldest,
+                                     std::max(oldest, state_at(transaction.ended.position)), false);
     const bool has_conflict = !transaction.conflict.empty();
     if (!snapshot || is_committed || (on_snapshot == all && !has_conflict)) return;
-    judge_constraint_errors(stream, transaction, all, oldest);
+    judge_constraint_errors(stream, transaction, all, current);
 
     // The writer may be ahead of the committed log or, on a deposed leader, behind it. Only
     // the leader that has proposed a write can show it before it is committed.
@@ -367,11 +376,12 @@ class SessionOracle {
 
   void judge_conflict(std::size_t stream, const Transaction& transaction, std::size_t floor,
                       std::size_t newest) {
-    // Only a deposed leader can be behind the commits that preceded the transaction.
+    // Only a deposed leader or a session read can be behind the commits that preceded the
+    // transaction.
     const std::size_t oldest =
         may_change_leader(transaction.began, transaction.ended)
             ? floor
-            : std::clamp(state_at(transaction.began.committed), floor, newest);
+            : std::clamp(state_at(transaction.began.position), floor, newest);
     const auto matching =
         find_state(stream, transaction, transaction.events.size(), oldest, newest, false);
     if (!matching) return;

@@ -16,7 +16,10 @@ namespace lockstep::sim::hrana {
 // The state of the cluster when a client sends a request or receives a response.
 struct Moment {
   TimePoint time = {};
-  LogIndex committed = {};    // The highest commit index of any node.
+  LogIndex committed = {};  // The highest commit index of any node.
+  // The position of a client with session reads, if it has one, and otherwise `committed`. Its
+  // later reads see at least this index, and all that it has seen so far is at or below it.
+  LogIndex position = {};
   std::size_t proposals = 0;  // The size of WriteOracle::stream_proposals().
   // The term of the newest committed entry or, if it is lower, the term of a deposed leader.
   Term oldest_term = {};
@@ -56,7 +59,7 @@ struct Event {
   Outcome outcome;
   Shown shown = Shown::all;
   bool is_on_writer = false;  // It may have run on the writer, and not on a snapshot.
-  LogIndex committed = {};    // When the response arrived.
+  LogIndex committed = {};    // Moment::position when the response arrived.
 };
 
 // An explicit transaction, or one statement outside of a transaction.

@@ -346,7 +346,7 @@ void Transcript::on_executed(Event event) {
   Transaction& transaction = current();
   const Statement statement = event.statement;
   if (event.outcome.is_ok() && event.shown != Shown::description) check_suspension(statement);
-  event.committed = now_.committed;
+  event.committed = now_.position;
   const Role role = statement.role;
   const bool is_ok = event.outcome.is_ok();
   const bool violates_constraint = event.outcome.code == "SQLITE_CONSTRAINT";

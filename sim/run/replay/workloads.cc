@@ -3,6 +3,7 @@
 #include <array>
 
 #include "base/check.h"
+#include "sim/clients/hrana/session_clients.h"
 #include "sim/clients/hrana/slow_forwards.h"
 #include "sim/clients/queued.h"
 
@@ -20,10 +21,11 @@ constexpr std::string_view kChangeFeed = "change_feed";
 constexpr std::string_view kAvailabilityProbe = "availability_probe";
 constexpr std::string_view kQueueCancellations = "queue_cancellations";
 constexpr std::string_view kSlowForwards = "slow_forwards";
+constexpr std::string_view kSessionClients = "session_clients";
 constexpr std::array kWorkloadNames = {kInvalidRestores,    kAdminRequests,     kLeaderTransfers,
                                        kSqlDumps,           kExpiringKeys,      kHranaClients,
                                        kChangeFeed,         kAvailabilityProbe, kPrograms,
-                                       kQueueCancellations, kSlowForwards};
+                                       kQueueCancellations, kSlowForwards,      kSessionClients};
 
 }  // namespace
 
@@ -51,6 +53,7 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
   if (forwards && swarm.any_fault() && swarm.disturbed == Disturbed::anything &&
       Rng(seed).derive("slow forwards").chance(swarm.hrana_clients ? 3 : 2, 4))
     wanted.push_back(kSlowForwards);
+  if (has_session_clients(seed, swarm)) wanted.push_back(kSessionClients);
   return wanted;
 }
 
@@ -65,6 +68,7 @@ void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kChangeFeed) return change_client_.start(until);
   if (name == kQueueCancellations) return start_queue_cancellations(world_, until);
   if (name == kSlowForwards) return start_slow_forwards(world_, until);
+  if (name == kSessionClients) return start_session_clients(world_, until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);
 }
