@@ -36,8 +36,9 @@ Result<std::optional<NodeId>> transfer_target(const Request& request);
 std::optional<Response> observed_stepdown(const Context& context, const Exchange& exchange,
                                           const std::optional<NodeId>& asked);
 
-// A POST /settings body: an object with either one boolean setting or a positive integer
-// "cluster_version", and nothing else. Errc::invalid with the text of a 400 answer.
+// A POST /settings body: an object with one boolean setting, the list "preferred_leaders" or a
+// positive integer "cluster_version", and nothing else. Errc::invalid with the text of a 400
+// answer.
 struct SettingsChange {
   node::SettingsChange switches = {};
   std::optional<wire::ClusterVersion> version = {};

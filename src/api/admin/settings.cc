@@ -1,4 +1,5 @@
 // /settings: GET shows what the cluster has settled on; POST changes it, by an entry.
+#include <algorithm>
 #include <boost/json/parse.hpp>
 #include <limits>
 
@@ -27,6 +28,18 @@ void on_changed(Context& context, ExchangePtr exchange, const Status& status) {
   exchange->responder.answer(std::move(response));
 }
 
+Result<SettingsChange> parse_preferred_leaders(const boost::json::value& value) {
+  const auto* list = value.if_array();
+  if (list == nullptr || !std::ranges::all_of(*list, [](const auto& id) { return id.is_string(); }))
+    return fail(Errc::invalid,
+                R"(preferred_leaders must be an array of node IDs as strings, such as ["1", "2"]; )"
+                R"(an empty array clears it)");
+  std::vector<NodeId> ids;
+  for (const auto& id : *list) ids.push_back({std::string(std::string_view(id.get_string()))});
+  TRY(node::check_preferred_leaders(ids));
+  return SettingsChange{.switches = {.preferred_leaders = std::move(ids)}};
+}
+
 }  // namespace
 
 Result<SettingsChange> parse_settings(std::string_view body) {
@@ -42,6 +55,7 @@ Result<SettingsChange> parse_settings(std::string_view body) {
       return SettingsChange{.switches = {.concurrent_transactions = value.get_bool()}};
     if (key == "stream_foreign_keys" && value.is_bool())
       return SettingsChange{.switches = {.stream_foreign_keys = value.get_bool()}};
+    if (key == "preferred_leaders") return parse_preferred_leaders(value);
     const std::int64_t number = value.is_int64() ? value.get_int64() : 0;
     if (key == "cluster_version" && number >= wire::kFirstVersion &&
         number <= std::numeric_limits<wire::ClusterVersion>::max())
@@ -49,6 +63,7 @@ Result<SettingsChange> parse_settings(std::string_view body) {
   }
   return fail(Errc::invalid, R"(the body must be {"foreign_keys": true} or {"foreign_keys": false})"
                              R"(, the same for "concurrent_transactions" or "stream_foreign_keys")"
+                             R"(, {"preferred_leaders": [ID, ...]})"
                              R"(, or {"cluster_version": N} with a positive integer N)");
 }
 

@@ -6,11 +6,14 @@
 // version. Later formats add to the end and are read as far as they are known, so every binary can
 // tell which version a log requires. Format 3 adds a bool, restore failed, and is written only if
 // that is true. Format 4 adds two more, concurrent transactions and foreign keys for streams, and
-// is written only if one of them is true.
+// is written only if one of them is true. Format 5 (cluster version 3) adds a u8 count and the
+// strings of the preferred leaders, and is written only if there are any.
 #pragma once
 
+#include <cstddef>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "base/result.h"
 #include "raft/membership.h"
@@ -27,6 +30,9 @@ struct ClusterSettings {
   // These two need cluster version 2 (docs/guide/transactions.md).
   bool concurrent_transactions = false;
   bool stream_foreign_keys = false;
+  // The nodes that should lead, the best first (node/preference/preference.h). It needs cluster
+  // version 3. An ID stays in the list when its node is removed or loses its vote.
+  std::vector<NodeId> preferred_leaders = {};
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 
@@ -35,7 +41,14 @@ struct SettingsChange {
   std::optional<bool> foreign_keys = {};
   std::optional<bool> concurrent_transactions = {};
   std::optional<bool> stream_foreign_keys = {};
+  std::optional<std::vector<NodeId>> preferred_leaders = {};
 };
+
+// The list of preferred leaders shares raft::kMembershipBytesMax with the members.
+inline constexpr std::size_t kPreferredLeadersMax = 16;
+inline constexpr std::size_t kPreferredLeadersBytesMax = 512;  // Of all IDs together.
+// Errc::invalid if the list is too long, or has an empty or repeated ID.
+Status check_preferred_leaders(const std::vector<NodeId>& ids);
 
 std::string encode(const ClusterSettings& settings);
 // Nullopt: the cluster has settled on nothing yet.

@@ -12,6 +12,26 @@ namespace {
 
 constexpr Tunable<Duration> kAgreementInterval{"settings_check_interval", seconds(1)};
 
+Error version_too_low(std::string_view setting, wire::ClusterVersion needed,
+                      wire::ClusterVersion version) {
+  return {Errc::invalid,
+          fmt::format("{0} needs cluster version {1}, but the cluster is at version {2}. Upgrade "
+                      "every member, then send {{\"cluster_version\": {1}}} to POST /settings",
+                      setting, needed, version)};
+}
+
+Status check_are_voters(const std::vector<NodeId>& ids, const raft::Membership& membership) {
+  for (const NodeId& id : ids) {
+    const raft::Member* member = membership.find(id);
+    if (member != nullptr && (member->voter || member->set_aside)) continue;
+    return fail(Errc::invalid,
+                fmt::format("node {} cannot be a preferred leader, because it is not a {}. "
+                            "GET /nodes lists the voters",
+                            id.value, member == nullptr ? "member" : "voter"));
+  }
+  return {};
+}
+
 }  // namespace
 
 Agreement::Agreement(env::Env env, const NodeOptions& options, Consensus& consensus,
@@ -54,20 +74,25 @@ void Agreement::status_changed() {
 }
 
 void Agreement::change_settings(SettingsChange change, Done done) {
-  desk_.change_settings([this, change] { return changed_by(change); }, std::move(done));
+  desk_.change_settings([this, change = std::move(change)] { return changed_by(change); },
+                        std::move(done));
 }
 
 Result<ClusterSettings> Agreement::changed_by(const SettingsChange& change) const {
   ClusterSettings settings = in_force();
   if ((change.concurrent_transactions || change.stream_foreign_keys) &&
       settings.version < wire::kAttemptsVersion)
-    return fail(Errc::invalid,
-                fmt::format("{0} needs cluster version {1}, but the cluster is at version {2}. "
-                            "Upgrade every member, then send {{\"cluster_version\": {1}}} to "
-                            "POST /settings",
-                            change.concurrent_transactions ? "concurrent_transactions"
-                                                           : "stream_foreign_keys",
-                            wire::kAttemptsVersion, settings.version));
+    return std::unexpected(version_too_low(
+        change.concurrent_transactions ? "concurrent_transactions" : "stream_foreign_keys",
+        wire::kAttemptsVersion, settings.version));
+  if (change.preferred_leaders) {
+    if (settings.version < wire::kLatencyVersion)
+      return std::unexpected(
+          version_too_low("preferred_leaders", wire::kLatencyVersion, settings.version));
+    TRY(check_preferred_leaders(*change.preferred_leaders));
+    TRY(check_are_voters(*change.preferred_leaders, consensus_.core().membership()));
+    settings.preferred_leaders = *change.preferred_leaders;
+  }
   settings.foreign_keys = change.foreign_keys.value_or(settings.foreign_keys);
   settings.concurrent_transactions =
       change.concurrent_transactions.value_or(settings.concurrent_transactions);

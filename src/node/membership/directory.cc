@@ -21,14 +21,14 @@ constexpr Duration kProbeLook = milliseconds(20);
 
 }  // namespace
 
-Directory::Directory(env::Env env, const NodeOptions& options, std::function<wire::Room()> room,
+Directory::Directory(env::Env env, const NodeOptions& options, Listener listener,
                      Consensus& consensus)
     : env_(env),
       self_(options.self),
       api_addr_(options.api_addr),
       version_(options.version),
       versions_(options.versions),
-      room_(std::move(room)),
+      listener_(std::move(listener)),
       consensus_(consensus),
       extensions_(
           self_, sql::registered_extensions().names,
@@ -48,8 +48,7 @@ void Directory::look() {
   const auto& membership = consensus_.core().membership();
   const bool all = rounds_++ % kLooksPerRound == 0;
   for (const auto& member : membership.members) {
-    if (member.id != self_ && (all || find(member.id) == nullptr))
-      consensus_.post(member.id, wire::ProbeAsk{kRounds});
+    if (member.id != self_ && (all || find(member.id) == nullptr)) refresh(member.id);
     if (member.id != self_ && all) extensions_.poll(member.id);
   }
   extensions_.forget(env_.clock.now(),
@@ -60,7 +59,17 @@ void Directory::look() {
 void Directory::on_ask(const NodeId& from, const wire::ProbeAsk& ask) {
   std::string text =
       ExtensionCheck::is_own_probe(ask.id) ? extensions_.on_ask(from, ask.id) : version_;
-  consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, std::move(text), versions_, room_()});
+  consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, std::move(text), versions_,
+                                         listener_.room(), listener_.report()});
+}
+
+void Directory::refresh(const NodeId& id) {
+  consensus_.post(id, wire::ProbeAsk{kRounds});
+}
+
+void Directory::announce() {
+  for (const auto& member : consensus_.core().membership().members)
+    if (member.id != self_) on_ask(member.id, {kRounds});
 }
 
 void Directory::on_reply(const NodeId& from, wire::ProbeReply reply) {
@@ -68,7 +77,8 @@ void Directory::on_reply(const NodeId& from, wire::ProbeReply reply) {
   if (ExtensionCheck::is_own_probe(reply.id))
     return extensions_.on_reply(from, reply.id, reply.version, env_.clock.now());
   entries_[from] = {std::move(reply.api_addr), std::move(reply.version), reply.room,
-                    env_.clock.now()};
+                    env_.clock.now(), reply.preference};
+  listener_.reported(reply.preference);
   note_answer(from, reply.id, reply.versions);
 }
 

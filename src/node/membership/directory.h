@@ -29,13 +29,23 @@ class Directory {
     std::string version;
     wire::Room room = {};  // that it has on its disk; {0, 0}: it has not told
     TimePoint heard;
+    wire::PreferenceReport preference = {};
   };
 
   using Versions = std::map<NodeId, wire::VersionRange>;
 
-  Directory(env::Env env, const NodeOptions& options, std::function<wire::Room()> room,
-            Consensus& consensus);
+  struct Listener {
+    std::function<wire::Room()> room;                             // Of this node's disk.
+    std::function<wire::PreferenceReport()> report;               // This node's.
+    std::function<void(const wire::PreferenceReport&)> reported;  // Another member's.
+  };
+
+  Directory(env::Env env, const NodeOptions& options, Listener listener, Consensus& consensus);
   void start();
+  // Asks a member now, without waiting for the next round.
+  void refresh(const NodeId& id);
+  // Sends every member what it would get in its next round.
+  void announce();
   void on_ask(const NodeId& from, const wire::ProbeAsk& ask);
   void on_reply(const NodeId& from, wire::ProbeReply reply);
   // See Node::probe_members(). Who asks while others wait gets the same answer.
@@ -72,7 +82,7 @@ class Directory {
   const std::string api_addr_;
   const std::string version_;
   const wire::VersionRange versions_;
-  const std::function<wire::Room()> room_;  // that this node has
+  const Listener listener_;
   Consensus& consensus_;
   std::map<NodeId, Entry> entries_;  // members only
   ExtensionCheck extensions_;
