@@ -187,6 +187,7 @@ void Node::write(std::string command, AnswerFn done, std::shared_ptr<sql::Demand
 void Node::set_stopping() {
   state_->streams.set_stopping();
   state_->joiner.set_stopping();
+  state_->preference.set_stopping();
 }
 
 Streams& Node::streams() {
@@ -280,7 +281,8 @@ void Node::remove_member(const NodeId& id, bool force, std::move_only_function<v
 
 void Node::change_settings(SettingsChange change, std::move_only_function<void(Status)> done) {
   if (auto error = state_->out_of_service()) return done(std::unexpected(std::move(*error)));
-  state_->agreement.change_settings(change, std::move(done));
+  if (change.preferred_leaders) done = state_->preference.resume_after(std::move(done));
+  state_->agreement.change_settings(std::move(change), std::move(done));
 }
 
 void Node::record_restore(bool failed, std::optional<bool> foreign_keys,
@@ -305,7 +307,7 @@ void Node::meet(const std::vector<std::string>& addresses) {
 
 void Node::transfer_leadership(std::optional<NodeId> target,
                                std::move_only_function<void(Status)> done) {
-  state_->handover.begin(std::move(target), std::move(done));
+  state_->preference.transfer_on_request(std::move(target), std::move(done));
 }
 
 void Node::snapshot(std::optional<std::uint64_t> keep,

@@ -108,7 +108,8 @@ class Node {
   // Otherwise as above.
   void remove_member(const NodeId& id, bool force, std::move_only_function<void(Status)> done);
   // Leader only: changes the cluster's settings from an entry on; done once it is committed.
-  // invalid: the cluster version is too low. Otherwise it fails like change_membership().
+  // invalid: the cluster version is too low, or a preferred leader is no voter. Otherwise it fails
+  // like change_membership(). Setting the preferred leaders ends their pause.
   void change_settings(SettingsChange change, std::move_only_function<void(Status)> done);
   // Leader only: sets ClusterSettings::restore_failed, and the enforcement of foreign keys if it is
   // given. It completes and fails like change_settings().
@@ -129,6 +130,7 @@ class Node {
   // Leader only: hands leadership to `target`, or to the most up-to-date voter. invalid: no such
   // voter, or none at all. not_leader. busy: a transfer is under way. timeout: it did not come
   // about, and this node leads on. Success once the next leader is known, or for long none is.
+  // It pauses the preference for leaders, unless the node is stopping.
   void transfer_leadership(std::optional<NodeId> target,
                            std::move_only_function<void(Status)> done);
   // A snapshot now: durable point, checkpoint, and a log that keeps `keep` entries behind it (or as

@@ -159,11 +159,17 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                 .is_called = [this] { return claims.is_called(); },
                 .failed = on_failure()}),
       handover(env, kHandoverId, 2 * options.raft.election_timeout, consensus),
-      directory(
-          env, options, [this] { return room.own(); }, consensus),
+      directory(env, options,
+                {.room = [this] { return room.own(); },
+                 .report = [this] { return preference.report(); },
+                 .reported = [this](const auto& report) { preference.on_report(report); }},
+                consensus),
       room(env, options.self, consensus, *database, directory,
            std::bind_front(&Snapshotter::note_free_space, &snapshotter)),
       agreement(env, options, consensus, directory, membership),
+      preference(env, options.self,
+                 {consensus, directory, handover, proposer.execution(), step_server,
+                  [this] { return health(); }, [this] { admit_writes(); }}),
       doorkeeper(env),
       vigil(env, consensus, applier, proposer, [this] { return waits_for(); }),
       scrubber(env, options.scrub_interval, rng.derive("scrub"), consensus, *log, *vote, *database,
@@ -198,6 +204,7 @@ void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_
     comparison.applied(at.applied, at.hash);
   comparison.start();
   agreement.start();
+  preference.status_changed();
   vigil.start();
   scrubber.start();
   staging_cleaner.postpone();
@@ -278,6 +285,7 @@ void Node::State::status_changed() {
   streams.status_changed();
   reads.status_changed();
   handover.status_changed();
+  preference.status_changed();
 }
 
 void Node::State::fail(Error error) {
@@ -316,7 +324,7 @@ void Node::State::admit_writes() {
               "empties it, which long-running reads can delay; try again later"};
   if (log_full || database_full) reason = {Errc::no_space, "the disk is full"};
   proposer.close(std::move(reason));
-  proposer.pause(snapshotter.wal_is_full());
+  proposer.pause(snapshotter.wal_is_full() || preference.holds_writes());
 }
 
 std::optional<Duration> Node::State::oldest_wal_reader() const {

@@ -26,6 +26,7 @@
 #include "node/membership/joiner.h"
 #include "node/membership/membership.h"
 #include "node/node.h"
+#include "node/preference/preference.h"
 #include "node/read/lag.h"
 #include "node/read/read_pool.h"
 #include "node/read/reader.h"
@@ -85,6 +86,9 @@ struct Node::State {
   [[nodiscard]] NodeStatus status() const;
   [[nodiscard]] std::vector<PeerStatus> members() const;
   [[nodiscard]] std::string waits_for() const;
+  [[nodiscard]] bool is_ready() const;
+  // Whether this node could take over as a preferred leader, unless it is stopping.
+  [[nodiscard]] Preference::Health health() const;
   [[nodiscard]] bool is_in_touch() const;
   // A linearizable read here would wait much longer than at the leader.
   [[nodiscard]] bool is_lagging() const;
@@ -134,6 +138,7 @@ struct Node::State {
   Directory directory;
   Room room;
   Agreement agreement;
+  Preference preference;
   Doorkeeper doorkeeper;
   Vigil vigil;
   Scrubber scrubber;

@@ -48,9 +48,7 @@ NodeStatus Node::State::status() const {
   status.was_member = joiner.was_member() || (readiness.caught_up() && joiner.is_settled());
   status.recovering = consensus.identity().is_recovering();
   if (const auto error = out_of_service()) status.out_of_service = error->text;
-  const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);
-  status.ready = is_in_touch() && readiness.caught_up() && settled && !out_of_service() &&
-                 !proposer.is_refreshing() && !proposer.awaits_restore() && !stalled_behind();
+  status.ready = is_ready();
   status.comparison = comparison_status();
   status.scrub = scrubber.status();
   status.waits_for = waits_for();
@@ -65,9 +63,23 @@ NodeStatus Node::State::status() const {
   status.members = members();
   status.joins = membership.joins();
   status.leader_changes = consensus.leader_changes();
+  status.preference = preference.status();
   for (const auto& peer : status.members)
     if (status.leader == peer.member.id) status.leader_api_addr = peer.api_addr;
   return status;
+}
+
+bool Node::State::is_ready() const {
+  const bool settled = joiner.is_settled() || LOCKSTEP_BUG(ready_before_voter);
+  return is_in_touch() && readiness.caught_up() && settled && !out_of_service() &&
+         !proposer.is_refreshing() && !proposer.awaits_restore() && !stalled_behind();
+}
+
+Preference::Health Node::State::health() const {
+  if (failed || !is_ready()) return Preference::Health::not_ready;
+  const bool is_behind = consensus.core().role() != raft::Role::leader && is_lagging();
+  return is_behind || log_full || database_full ? Preference::Health::not_applying
+                                                : Preference::Health::healthy;
 }
 
 // After a snapshot is installed, the leader's first message may be another offer of it. That is

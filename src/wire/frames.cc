@@ -116,6 +116,12 @@ struct BodyEncoder {
     encode_range(out, m.versions);
     out.u32(m.room.pages_max);
     out.u32(m.room.writes_max);
+    if (version < kLatencyVersion) return;
+    out.u8(static_cast<std::uint8_t>(m.preference.health));
+    out.u32(m.preference.healthy_ms);
+    out.u64(m.preference.pause_serial);
+    out.u8(m.preference.pause_level);
+    out.u32(m.preference.pause_age_ms);
   }
   void operator()(const ReadAsk& m) {
     out.u64(m.id);
@@ -189,14 +195,21 @@ bool decode(Decoder& in, ProbeAsk& m) {
   return in.ok();
 }
 
-bool decode(Decoder& in, ProbeReply& m) {
+bool decode(Decoder& in, ProbeReply& m, ClusterVersion version) {
   m.id = in.u64();
   m.api_addr = in.string();
   m.version = in.string();
   m.versions = decode_range(in);
   m.room.pages_max = in.u32();
   m.room.writes_max = in.u32();
-  return in.ok() && are_names(m.api_addr, m.version);
+  if (version >= kLatencyVersion)
+    m.preference = {.health = static_cast<PreferenceReport::Health>(in.u8()),
+                    .healthy_ms = in.u32(),
+                    .pause_serial = in.u64(),
+                    .pause_level = in.u8(),
+                    .pause_age_ms = in.u32()};
+  return in.ok() && are_names(m.api_addr, m.version) &&
+         m.preference.health <= PreferenceReport::Health::healthy;
 }
 
 bool decode(Decoder& in, ReadAsk& m, ClusterVersion version) {
@@ -265,7 +278,7 @@ bool decode_body(Decoder& in, Type type, Frame& frame) {
     case Type::probe_ask:
       return decode(in, frame.body.emplace<ProbeAsk>());
     case Type::probe_reply:
-      return decode(in, frame.body.emplace<ProbeReply>());
+      return decode(in, frame.body.emplace<ProbeReply>(), frame.version);
     case Type::read_ask:
       return decode(in, frame.body.emplace<ReadAsk>(), frame.version);
     case Type::read_reply:

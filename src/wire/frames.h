@@ -89,12 +89,25 @@ struct ProbeAsk {
   std::uint64_t id = 0;
 };
 
+// What a node tells the others for the choice among preferred leaders (node/preference/). It is
+// part of a ProbeReply from cluster version 3 on: u8, u32, u64, u8 and u32, in this order.
+struct PreferenceReport {
+  enum class Health : std::uint8_t { not_ready, not_applying, stopping, healthy };
+  Health health = Health::not_ready;
+  std::uint32_t healthy_ms = 0;  // For how long the sender has been healthy without a break.
+  // The newest pause that the sender knows.
+  std::uint64_t pause_serial = 0;
+  std::uint8_t pause_level = 0;
+  std::uint32_t pause_age_ms = 0;
+};
+
 struct ProbeReply {
   std::uint64_t id = 0;
   std::string api_addr;  // "http://host:port"
   std::string version;
   VersionRange versions = {};  // that the sender supports
   Room room = {};              // that the sender's disk has for an entry
+  PreferenceReport preference = {};
 };
 
 // "Up to which index must I have applied for a linearizable read?" (ReadIndex asked by a follower,

@@ -157,7 +157,7 @@ TEST_F(ClusterTest, settings) {
   EXPECT_EQ(send("GET", "/settings").body,
             R"({"agrees":true,"cluster_version":2,"concurrent_transactions":true,"differs":"",)"
             R"("fingerprint":"0000000000000000","foreign_keys":true,"max_cluster_version":3,)"
-            R"("min_cluster_version":1,"stream_foreign_keys":false})");
+            R"("min_cluster_version":1,"preferred_leaders":[],"stream_foreign_keys":false})");
   script_.status.settings.reset();
   script_.status.differs = "why";
   EXPECT_EQ(send("GET", "/settings").body,

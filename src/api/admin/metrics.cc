@@ -85,6 +85,10 @@ void write_node(MetricsText& out, const node::NodeStatus& status) {
             std::uint64_t{status.versions.min});
   out.gauge("lockstep_cluster_version_max", "Highest cluster version that this binary supports.",
             std::uint64_t{status.versions.max});
+  out.gauge("lockstep_preferred_leader_waiting",
+            "1 if there are preferred leaders and the first does not lead, otherwise 0. "
+            "store.leader_preference in /status has the reason.",
+            flag(!status.preference.reason.empty()));
   out.family("lockstep_member_reachable", "gauge",
              "1 if this node can reach the member, otherwise 0, by member id and suffrage (voter "
              "or nonvoter).");

@@ -204,6 +204,19 @@ std::string sqlite_json(const node::NodeStatus& status, const StatusExtras& extr
       .print_sorted();
 }
 
+std::string preference_json(const node::PreferenceStatus& preference) {
+  return JsonObject()
+      .number("pause_ms", static_cast<std::uint64_t>(preference.pause_left / milliseconds(1)))
+      .text("reason", preference.reason)
+      .print_sorted();
+}
+
+std::string ids_json(const std::vector<NodeId>& ids) {
+  std::vector<std::string> elements;
+  for (const NodeId& id : ids) append_json_string(elements.emplace_back(), id.value);
+  return json_array(elements);
+}
+
 std::string store_json(const node::NodeStatus& status, const StatusExtras& extras) {
   const std::string leader = JsonObject()
                                  .text("addr", status.leader_addr)
@@ -243,6 +256,7 @@ std::string store_json(const node::NodeStatus& status, const StatusExtras& extra
       .number("fsm_index", status.applied.value)
       .number("fsm_term", status.applied_term.value)
       .raw("leader", leader)
+      .raw("leader_preference", preference_json(status.preference))
       .text("node_id", status.self.value)
       .raw("nodes", members_json(status))
       .boolean("open", true)
@@ -276,6 +290,7 @@ std::string settings_json(const node::NodeStatus& status) {
     settings.boolean("foreign_keys", status.settings->foreign_keys)
         .boolean("concurrent_transactions", status.settings->concurrent_transactions)
         .boolean("stream_foreign_keys", status.settings->stream_foreign_keys)
+        .raw("preferred_leaders", ids_json(status.settings->preferred_leaders))
         .number("cluster_version", status.settings->version)
         .text("fingerprint", "0000000000000000");
   return settings.print_sorted();

@@ -124,6 +124,13 @@ struct ScrubStatus {
   std::string last_finding;      // empty: there was none
 };
 
+// See node/preference/preference.h.
+struct PreferenceStatus {
+  // Why the first preferred leader does not lead. Empty if it does, or if there is none.
+  std::string reason;
+  Duration pause_left{};
+};
+
 struct NodeStatus {
   NodeId self;
   std::string raft_addr;
@@ -166,6 +173,7 @@ struct NodeStatus {
   std::vector<PeerStatus> members;
   JoinCounts joins;
   LeaderChanges leader_changes;
+  PreferenceStatus preference;
 };
 
 // How a node ends by itself.

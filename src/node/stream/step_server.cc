@@ -86,6 +86,7 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
   if (!term_ || is_outdated) return turn_away(step_to_retry("the leader has changed"));
   if (can_batch(step, terms)) return join_batch(std::move(step), std::move(terms), std::move(done));
   heard_.insert_or_assign(step.owner, env_.clock.now());
+  if (step.stream == frozen_) return turn_away(step_to_retry("leadership is being transferred"));
   std::unique_ptr<Guest>& slot = guests_[step.stream];
   if (slot == nullptr) slot = std::make_unique<Guest>(step.stream, step.owner);
   Guest& guest = *slot;

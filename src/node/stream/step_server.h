@@ -60,6 +60,14 @@ class StepServer {
   // table. Other writes generate higher ones.
   [[nodiscard]] sql::GeneratedKeys reserved_keys() const { return reserved_keys(nullptr); }
 
+  // These three are for a planned transfer of leadership (step_server_transfer.cc).
+  // Whether a stream has TEMP objects or attached databases, which exist only on this leader.
+  [[nodiscard]] bool has_connections() const;
+  // The stream that holds the writer, if it is between two steps and the next leader can repeat it.
+  [[nodiscard]] std::optional<StreamId> movable_holder() const;
+  // The owner of this stream is told to send its steps again, so that the stream stays movable.
+  void freeze(std::optional<StreamId> stream) { frozen_ = stream; }
+
  private:
   struct Batched;
   struct Guest;
@@ -144,6 +152,7 @@ class StepServer {
   std::map<StreamId, std::unique_ptr<Guest>> guests_;
   std::map<std::uint64_t, TimePoint> heard_;  // When each owner last sent anything.
   Takeover takeover_;
+  std::optional<StreamId> frozen_;
   std::vector<StreamId> collected_;    // Their steps wait for the end of the takeover.
   std::vector<StreamId> row_waiters_;  // Their steps wait for a row. The oldest is first.
   ConflictLog conflicts_;

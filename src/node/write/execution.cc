@@ -198,7 +198,8 @@ void Execution::on_executed(Step step) {
   if (!is_discarded()) give_back(step.executed->results.size(), std::nullopt);
   for (const std::string& warning : step.executed->warnings)
     env_.log.write(LogLevel::warning, "sql", warning);
-  if (step.executed->holds_uploads) upload_ager_.start();
+  holds_uploads_ = step.executed->holds_uploads;
+  if (holds_uploads_) upload_ager_.start();
   batch_->executed = std::move(*step.executed);
   on_sealed(std::move(step.sealed), batch_->first);
 }

@@ -71,6 +71,8 @@ class Execution {
   [[nodiscard]] bool is_running() const { return batch_.has_value(); }
   // Whether it is deleting the temporary file of a large write, which can take many seconds.
   [[nodiscard]] bool is_releasing() const { return holds_run_ && is_busy_ && !batch_; }
+  // Whether the executor has part of an upload, which would be lost with it.
+  [[nodiscard]] bool holds_uploads() const { return holds_uploads_ && upload_ager_.running(); }
   // The number of pages that proposed entries will still write.
   [[nodiscard]] std::uint64_t unapplied_pages() const { return unapplied_pages_; }
 
@@ -158,8 +160,9 @@ class Execution {
   State state_ = State::closed;
   bool is_busy_ = false;  // A job is on the worker.
   bool owes_entry_ = false;
-  bool holds_run_ = false;   // The executor may keep a large temporary file.
-  bool owes_aging_ = false;  // See sql::Executor::age_uploads().
+  bool holds_run_ = false;      // The executor may keep a large temporary file.
+  bool owes_aging_ = false;     // See sql::Executor::age_uploads().
+  bool holds_uploads_ = false;  // After the last batch.
   Term applied_term_;
   std::optional<Batch> batch_;
   std::deque<Unapplied> unapplied_;

@@ -267,7 +267,12 @@ TEST(ClusterSettings, have_a_fixed_encoding_that_later_formats_extend) {
   settings.stream_foreign_keys = true;
   membership.settings = encode(settings);
   EXPECT_EQ(membership.settings, std::string("\x04\0\0\0\0\0\0\0\0\x01\x07\0\0\0\x01\0\x01", 17));
-  membership.settings[0] = 5;
+  settings.preferred_leaders = {NodeId{"b"}, NodeId{"a"}};
+  membership.settings = encode(settings);
+  EXPECT_EQ(membership.settings, std::string("\x05\0\0\0\0\0\0\0\0\x01\x07\0\0\0\x01\0\x01"
+                                             "\x02\x01\0\0\0b\x01\0\0\0a",
+                                             28));
+  membership.settings[0] = 6;
   membership.settings += "more";
   EXPECT_EQ(node::settings_of(membership), settings);
 }
