@@ -11,6 +11,7 @@
 #include "sim/run/availability/idle_check.h"
 #include "sim/run/availability/stall_drill.h"
 #include "sim/run/life/drain_drill.h"
+#include "sim/run/life/preference_drill.h"
 #include "sim/run/life/removal_drill.h"
 #include "sim/run/life/reopen_drill.h"
 #include "sim/run/life/stop_drill.h"
@@ -181,6 +182,7 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   if (!world.violations().any()) run_removal_drill(world);
   if (!world.violations().any()) run_reopen_drill(world);
   if (!world.violations().any()) run_stall_drill(world);
+  if (!world.violations().any()) run_preference_drill(world);
 }
 
 void add_recording(const PlanRecorder& recorder, SeedReport& report) {
