@@ -55,3 +55,8 @@
 {"fts5_cookie_reset",
  "after an FTS5 index is rebuilt, readers miss a change of its settings",
  "tests/sql/sandbox/modules_test.cc"},
+{"statistics_count_restarts", "the statement statistics count a restarted read or write twice"},
+{"statistics_omit_idle_writer",
+ "the statement statistics omit the time for which an idle transaction holds the writer"},
+{"statistics_show_quoted_values", "the statement statistics show a string in double quotes"},
+{"statistics_unbounded", "the statement statistics never evict an entry"},

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/instruments.h"
 #include "sql/limits/running_sql.h"
+#include "sql/statistics/samples.h"
 #include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
 
@@ -18,6 +19,8 @@ constexpr Tunable<std::size_t> kCachedStatementsMax{"cached_statements_max", 256
 constexpr Tunable<std::size_t> kCachedTextMax{"cached_statement_text_max", 4096};
 // A short text may stand for a long program: of views and triggers, or with long names.
 constexpr Tunable<int> kCachedBytesMax{"cached_statement_bytes_max", 64 << 10};
+// A script is not searched to its end for each statement. A later word in double quotes is hidden.
+constexpr std::size_t kQuotesSearchedBytes = Normalizer::kBytesMax;
 
 Columns columns_of(sqlite3_stmt* statement) {
   const auto text = [](const char* value) { return std::string(value == nullptr ? "" : value); };
@@ -92,6 +95,8 @@ Statement& Statement::operator=(Statement&& other) noexcept {
   if (this == &other) return *this;
   release();
   prepared_ = std::exchange(other.prepared_, {});
+  last_code_ = std::exchange(other.last_code_, SQLITE_OK);
+  rows_ = std::exchange(other.rows_, 0);
   word_ = std::move(other.word_);
   cached_as_ = other.cached_as_;
   cache_ = other.cache_;
@@ -103,8 +108,27 @@ Statement::~Statement() {
   release();
 }
 
+void Statement::record_run() {
+  const int code = std::exchange(last_code_, SQLITE_OK);
+  StatementRun run{.rows = std::exchange(rows_, 0), .writes = prepared_.writes};
+  SampleBuffer* const samples = SampleBuffer::in_force();
+  // A write that a reader has refused is counted when the writer runs it.
+  if (samples == nullptr || prepared_.shape == nullptr || code == SQLITE_READONLY) return;
+  sqlite3_stmt* const statement = prepared_.statement;
+  // This counter is not reset, because SQLite schedules the progress handler by it.
+  const std::uint32_t steps_now = steps();
+  run.steps = steps_now - std::exchange(prepared_.recorded_steps, steps_now);
+  run.scan_steps = static_cast<std::uint32_t>(
+      sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_FULLSCAN_STEP, /*reset*/ 1));
+  if (prepared_.changes_rows)
+    run.rows = static_cast<std::uint64_t>(
+        code == SQLITE_DONE ? lockstep_sqlite3_changes(sqlite3_db_handle(statement)) : 0);
+  samples->add(prepared_.shape, run);
+}
+
 void Statement::release() {
   if (prepared_.statement == nullptr) return;
+  if (last_code_ != SQLITE_OK) record_run();
   StatementCache::Prepared prepared = std::exchange(prepared_, {});
   sqlite3_stmt* const statement = prepared.statement;
   const RunningScope running(*authorizer_, statement);
@@ -127,8 +151,10 @@ bool Statement::is_explain() const {
 int Statement::step(lockstep_sqlite3_rowid_hook* hook) {
   const RunningScope running(*authorizer_, prepared_.statement);
   const RunningSql text(sqlite3_sql(prepared_.statement));
-  return hook == nullptr ? sqlite3_step(prepared_.statement)
-                         : lockstep_sqlite3_step(prepared_.statement, hook);
+  last_code_ = hook == nullptr ? sqlite3_step(prepared_.statement)
+                               : lockstep_sqlite3_step(prepared_.statement, hook);
+  rows_ += last_code_ == SQLITE_ROW ? 1 : 0;
+  return last_code_;
 }
 
 std::uint32_t Statement::steps() const {
@@ -192,6 +218,9 @@ int Preparer::next(Statement& out) {
     return SQLITE_TOOBIG;
   const std::size_t bytes = rest_.size() + (text_.empty() ? 0 : 1);
   const RunningSql text(rest_.data(), rest_.size());
+  SampleBuffer* const samples = SampleBuffer::in_force();
+  if (samples != nullptr && rest_.substr(0, kQuotesSearchedBytes).contains('"'))
+    connection_.authorizer().collect_names();
   connection_.begin_prepare();
   const int code = sqlite3_prepare_v3(connection_.handle(), rest_.data(), static_cast<int>(bytes),
                                       SQLITE_PREPARE_PERSISTENT, &out.prepared_.statement, &tail);
@@ -207,8 +236,16 @@ int Preparer::next(Statement& out) {
   // A cached statement is not authorized again. PRAGMAs act when they are prepared, and whether
   // COMMIT is allowed depends on the request. SQLite does not prepare an EXPLAIN again after
   // another connection has changed the schema. A text of several statements is rare enough.
-  const bool worth_keeping = at_end() && whole.size() <= kCachedTextMax() && is_row_word(out.word_);
-  if (worth_keeping) out.cached_as_ = whole;
+  const bool is_row_statement = is_row_word(out.word_);
+  if (is_row_statement && at_end() && whole.size() <= kCachedTextMax()) out.cached_as_ = whole;
+  if (samples != nullptr && out.get() != nullptr) {
+    out.prepared_.shape =
+        samples->shape_of(sqlite3_sql(out.get()), connection_.authorizer().take_names());
+    // SQLite counts BEGIN IMMEDIATE as a write.
+    out.prepared_.writes =
+        !out.is_read_only() && (is_row_statement || (out.word_ != "begin" && !out.is_explain()));
+    out.prepared_.changes_rows = out.prepared_.writes && is_row_statement;
+  }
   return SQLITE_OK;
 }
 

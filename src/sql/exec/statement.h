@@ -20,6 +20,8 @@ struct sqlite3_stmt;
 
 namespace lockstep::sql {
 
+struct StatementShape;
+
 // Least recently used statements leave first, and those that take much memory are not kept at all.
 // A statement in use is not in the cache, which only keeps its place.
 class StatementCache {
@@ -30,6 +32,10 @@ class StatementCache {
     Columns columns{};     // as they were
     int renewals = -1;     // when SQLite had prepared it anew so often; -1: they are not known
     int measured_at = -1;  // so many renewals: it was not too long then
+    std::shared_ptr<const StatementShape> shape{};  // Null: it is left out of the statistics.
+    std::uint32_t recorded_steps = 0;               // Statement::steps() after its last run.
+    bool writes = false;
+    bool changes_rows = false;  // It is an INSERT, UPDATE or DELETE.
   };
   // Takes it out; no statement if absent.
   Prepared take(std::string_view sql);
@@ -70,12 +76,16 @@ class Statement {
   // An answer without rows so far. Precondition: it was stepped once (before, what is known of its
   // columns may be out of date).
   [[nodiscard]] Rows no_rows();
-  // Ends it now; returns nothing, as errors were seen at the step.
+  // Ends it now, and records its run in the statistics. Errors were seen at the step.
   void release();
 
  private:
   friend class Preparer;
+  void record_run();
+
   StatementCache::Prepared prepared_;
+  int last_code_ = 0;  // Of step(); SQLITE_OK before the first.
+  std::uint64_t rows_ = 0;
   std::string word_;
   std::string_view cached_as_;  // empty: not to be cached
   StatementCache* cache_ = nullptr;

@@ -51,18 +51,34 @@ void Authorizer::begin_statement(std::string first_word) {
   schema_table_.clear();
   refusal_.clear();
   refused_change_ = false;
+  collects_names_ = false;
+  names_.clear();
   depth_ = 0;
   definitions_.clear();
 }
 
 int Authorizer::callback(void* self, int code, const char* first, const char* second,
                          const char* database, const char* /*trigger*/) {
-  return static_cast<Authorizer*>(self)->decide({.code = code,
-                                                 .first = view(first),
-                                                 .second = view(second),
-                                                 .has_first = first != nullptr,
-                                                 .has_second = second != nullptr,
-                                                 .database = view(database)});
+  auto& authorizer = *static_cast<Authorizer*>(self);
+  const Action action{.code = code,
+                      .first = view(first),
+                      .second = view(second),
+                      .has_first = first != nullptr,
+                      .has_second = second != nullptr,
+                      .database = view(database)};
+  if (authorizer.collects_names_) authorizer.add_names(action);
+  return authorizer.decide(action);
+}
+
+void Authorizer::add_names(const Action& action) {
+  constexpr std::size_t kNamesBytesMax = 4096;
+  // The arguments of these are a client's values.
+  if (action.code == SQLITE_PRAGMA || action.code == SQLITE_ATTACH) return;
+  if (names_.size() + action.first.size() + action.second.size() > kNamesBytesMax) return;
+  // SQLite asks about one column after the other, mostly of the first table.
+  const bool has_table = names_.starts_with(action.first) && names_[action.first.size()] == '\0';
+  if (!action.first.empty() && !has_table) names_.append(action.first).push_back('\0');
+  if (!action.second.empty()) names_.append(action.second).push_back('\0');
 }
 
 int Authorizer::refuse(std::string why) {

@@ -67,6 +67,13 @@ class Authorizer {
   void set_vacuuming(bool vacuuming) { vacuuming_ = vacuuming; }
   // Refuses the statement without showing it to SQLite. Returns SQLite's code for a refusal.
   int refuse_too_deep();
+  // Between these two, it lists the tables, columns and other objects that the statement uses. Each
+  // name ends with a NUL. The list is bounded, and valid until the next statement begins.
+  void collect_names() { collects_names_ = true; }
+  std::string_view take_names() {
+    collects_names_ = false;
+    return names_;
+  }
 
  private:
   struct Action {
@@ -79,6 +86,7 @@ class Authorizer {
   };
   static int callback(void* self, int code, const char* first, const char* second,
                       const char* database, const char* trigger);
+  void add_names(const Action& action);
   int decide(const Action& action);
   int decide_pragma(const Action& action);
   int decide_transaction(const Action& action);
@@ -107,6 +115,8 @@ class Authorizer {
   std::string schema_table_;
   std::string refusal_;
   bool refused_change_ = false;
+  bool collects_names_ = false;
+  std::string names_;
   std::uint64_t depth_ = 0;                         // of the definitions that the statement uses
   std::set<std::string, std::less<>> definitions_;  // their names
 };
