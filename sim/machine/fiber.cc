@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "sql/limits/meter.h"
+#include "sql/statistics/samples.h"
 #include "sql/util/nesting.h"
 #include "sql/util/vfs_locks.h"
 
@@ -118,14 +119,17 @@ struct Fiber::State {
   env::Task* work = nullptr;
   Duration wait{};
   sql::Meter* meter = nullptr;  // in force in this fiber
-  State* outer = nullptr;       // the fiber that started this one, if any did
+  sql::SampleBuffer* samples = nullptr;
+  State* outer = nullptr;  // the fiber that started this one, if any did
 
   static State* running;
 
   void enter() {
     outer = std::exchange(running, this);
     sql::Meter* const callers = sql::Meter::exchange_in_force(meter);
+    std::swap(samples, sql::SampleBuffer::in_force());
     caller.go_to(own);
+    std::swap(samples, sql::SampleBuffer::in_force());
     meter = sql::Meter::exchange_in_force(callers);
     running = outer;
   }

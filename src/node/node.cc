@@ -202,6 +202,14 @@ bool Node::cancel_write(std::uint64_t id) {
   return state_->proposer.cancel(id);
 }
 
+sql::StatementStatistics& Node::statistics() {
+  return state_->statistics;
+}
+
+const sql::StatementStatistics& Node::statistics() const {
+  return state_->statistics;
+}
+
 std::vector<RequestStatus> Node::slow_reads() const {
   return state_->read_pool.slow_reads();
 }

@@ -23,6 +23,10 @@
 #include "sql/database.h"
 #include "wire/frames.h"
 
+namespace lockstep::sql {
+class StatementStatistics;
+}
+
 namespace lockstep::node {
 
 class Streams;
@@ -58,6 +62,9 @@ class Node {
   [[nodiscard]] std::vector<RequestStatus> slow_reads() const;
   // Ends one of them, unless it finishes first. False: there is no such read any more.
   bool cancel_read(std::uint64_t id);
+  // What the statements on this node have cost (sql/statistics/statistics.h).
+  [[nodiscard]] sql::StatementStatistics& statistics();
+  [[nodiscard]] const sql::StatementStatistics& statistics() const;
   // Reads at `level` with a command of kind `query`. none: any node, its applied state. weak: the
   // leader by its own belief. linearizable: any node, after a quorum round of the leader. strong:
   // the leader, through the log. Errors as for write(); a read that fails has no effect. `wait`

@@ -173,7 +173,10 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       doorkeeper(env),
       vigil(env, consensus, applier, proposer, [this] { return waits_for(); }),
       scrubber(env, options.scrub_interval, rng.derive("scrub"), consensus, *log, *vote, *database,
-               scrubber_listener()) {}
+               scrubber_listener()) {
+  proposer.execution().record_in(statistics);
+  read_pool.record_in(statistics);
+}
 
 void Node::State::start(ServeForwardFn serve_in, std::function<void(End)> ended_in) {
   serve = std::move(serve_in);

@@ -44,6 +44,7 @@
 #include "node/write/applier.h"
 #include "node/write/forwarder.h"
 #include "node/write/proposer.h"
+#include "sql/statistics/statistics.h"
 
 namespace lockstep::node {
 
@@ -111,6 +112,8 @@ struct Node::State {
   std::unique_ptr<storage::VoteFile> vote;
   std::unique_ptr<storage::RaftLog> log;
   std::unique_ptr<sql::Database> database;
+  sql::StatementStatistics statistics{env.clock, env.log, options.statement_statistics,
+                                      options.slow_statement};
 
   Consensus consensus;
   Proposer proposer;

@@ -1,6 +1,7 @@
 #include "fake_node.h"
 
 #include "base/check.h"
+#include "sql/statistics/statistics.h"
 
 namespace lockstep::api {
 
@@ -109,6 +110,8 @@ struct Node::State {
   api::Script& script;
   ManualClock& clock;
   std::unique_ptr<raft::Core> core;
+  decltype(api::Nothing::log) log = {};
+  sql::StatementStatistics statistics{clock, log, true, {}};
 };
 
 namespace {
@@ -157,6 +160,14 @@ std::vector<RequestStatus> Node::writes() const {
 
 bool Node::cancel_write(std::uint64_t id) {
   return std::erase_if(state_->script.writes, [id](auto& each) { return each.id == id; }) > 0;
+}
+
+sql::StatementStatistics& Node::statistics() {
+  return state_->statistics;
+}
+
+const sql::StatementStatistics& Node::statistics() const {
+  return state_->statistics;
 }
 
 std::vector<RequestStatus> Node::slow_reads() const {

@@ -351,8 +351,11 @@ std::vector<Flag> logging_flags() {
       custom("log-format", "text|json", "Format of the log on standard error.", set_log_format,
              "text"),
       patience("slow-query",
-               "Log SQL requests that take at least this long, with their first 500 bytes.",
+               "Log SQL requests that take at least this long, with their first 500 bytes, "
+               "and the figures of statements that run or hold the writer for this long.",
                &Config::slow_query),
+      boolean("statement-stats", "Keep statistics of SQL statements for GET /top.",
+              &Config::statement_stats),
   };
 }
 

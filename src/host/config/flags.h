@@ -59,6 +59,7 @@ struct Config {
   LogLevel raft_log_level = LogLevel::info;
   bool log_json = false;
   Duration slow_query{};  // 0: none is reported
+  bool statement_stats = true;
   Duration raft_heartbeat_timeout = milliseconds(300);
   Duration raft_election_timeout = milliseconds(300);
   Duration raft_apply_timeout = seconds(10);

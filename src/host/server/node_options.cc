@@ -98,6 +98,8 @@ node::NodeOptions node_options(const Config& config, const Advertised& advertise
   options.log.seed = rng.derive("log").next();
   options.database.seed = rng.derive("database").next();
   options.database.foreign_keys = config.foreign_keys;
+  options.statement_statistics = config.statement_stats;
+  options.slow_statement = config.slow_query;
   options.durable_point_entries = config.raft_snap;
   options.log_keep_entries = log_keep_entries(config);
   options.checkpoint_wal_bytes = config.raft_snap_wal_size;

@@ -114,6 +114,9 @@ struct NodeOptions {
   Duration apply_timeout = seconds(10);
   // A write that runs for longer is rolled back; zero: never.
   Duration write_timeout = std::chrono::minutes(10);
+  bool statement_statistics = true;
+  // With those, a statement that runs or holds the writer for this long is logged; zero: none is.
+  Duration slow_statement{};
   // The log holds pages, so the simulator's oracles learn here which writes an entry stands for.
   WriteObserver write_observer = {};
   StreamOptions streams = {};

@@ -39,6 +39,12 @@ ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> reade
     workers_.push_back({{env::LaneKind::long_read, i}, std::move(readers[short_workers_ + i])});
 }
 
+void ReadPool::record_in(sql::StatementStatistics& statistics) {
+  if (!statistics.is_enabled()) return;
+  statistics_ = &statistics;
+  for (Worker& worker : workers_) worker.samples = std::make_unique<sql::SampleBuffer>();
+}
+
 void ReadPool::query(std::string command, ReadTerms&& terms, LogIndex raft_index, AnswerFn&& done) {
   if (!terms.first && is_full()) return done(fail(Errc::busy, "too many reads are waiting"));
   submit(std::unique_ptr<Read>(
@@ -124,7 +130,9 @@ void ReadPool::start(Worker& worker, Queue& queue, const Queue::iterator& first,
   watcher_.start();
   env_.lanes.run(
       worker.lane,
-      [reader = worker.reader.get(), batch = worker.batch, is_long = worker.is_long()] {
+      [reader = worker.reader.get(), batch = worker.batch, is_long = worker.is_long(),
+       samples = worker.samples.get()] {
+        const sql::SampleBuffer::Scope scope(samples);
         work(*reader, *batch, is_long);
       },
       life_.guard([this, &worker] { finish(worker); }));
@@ -134,8 +142,12 @@ void ReadPool::start(Worker& worker, Queue& queue, const Queue::iterator& first,
 void ReadPool::work(sql::Reader& reader, Batch& batch, bool is_long) {
   const bool shares_transaction = batch.reads.size() >= kSharedTransactionReadsMin();
   if (shares_transaction) reader.begin_row();
+  std::size_t position = 0;
   for (const auto& read : batch.reads) {
     read->result = run(reader, *read, is_long);
+    // A read without a result is counted when it has restarted.
+    if (!read->result) sql::SampleBuffer::restart_request();
+    sql::SampleBuffer::resume_at(++position);
     if (read->result) {
       read->timed_out = {};
       continue;
@@ -164,6 +176,7 @@ Result<sql::CommandResult> ReadPool::run(sql::Reader& reader, Read& read, bool i
 
 void ReadPool::finish(Worker& worker) {
   const auto batch = std::move(worker.batch);
+  if (worker.samples) statistics_->add_reads(*worker.samples, env_.clock.now() - batch->started);
   if (!batch->end) return failed_(batch->end.error());
   for (auto& read : batch->reads) {
     if (read->result || read->result.error().code == Errc::out_of_service) continue;

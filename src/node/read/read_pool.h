@@ -22,6 +22,7 @@
 #include "node/common/ticker.h"
 #include "node/common/types.h"
 #include "sql/database.h"
+#include "sql/statistics/statistics.h"
 
 namespace lockstep::node {
 
@@ -49,6 +50,8 @@ class ReadPool {
   bool cancel(std::uint64_t id);
   // Ends all running queries, and all later ones.
   void retire();
+  // Call this before the first query. `statistics` outlives the pool.
+  void record_in(sql::StatementStatistics& statistics);
 
  private:
   struct Read {
@@ -77,7 +80,8 @@ class ReadPool {
   struct Worker {
     env::LaneId lane;
     std::unique_ptr<sql::Reader> reader;
-    std::shared_ptr<Batch> batch = nullptr;  // Null while it is idle.
+    std::shared_ptr<Batch> batch = nullptr;                // Null while it is idle.
+    std::unique_ptr<sql::SampleBuffer> samples = nullptr;  // Null without statistics.
     [[nodiscard]] bool is_long() const { return lane.kind == env::LaneKind::long_read; }
   };
 
@@ -106,6 +110,7 @@ class ReadPool {
   Queue long_queue_;
   std::optional<TimePoint> held_since_;
   std::uint64_t last_id_ = 0;
+  sql::StatementStatistics* statistics_ = nullptr;
   Ticker watcher_;  // Runs while a worker is busy.
   Lifeline life_;
 };

@@ -86,6 +86,7 @@ bool Execution::may_open() const {
 }
 
 void Execution::poke() {
+  if (!batch_) account_.release();
   if (is_busy_ || state_ == State::shut_down) return;
   if (state_ == State::discarded) {
     become(State::closed);
@@ -154,6 +155,7 @@ void Execution::open() {
 void Execution::run(std::vector<Write> writes, const wire::Room& room,
                     sql::GeneratedKeys reserved) {
   CHECK(is_ready());
+  account_.acquire();
   Batch& batch = batch_.emplace(Batch{.writes = std::move(writes)});
   batch.first = consensus_.core().last_index().next();
   batch.started = batch.position_since = env_.clock.now();
@@ -231,6 +233,7 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
   unapplied_.push_back({.index = at->index, .bytes = bytes, .pages = sealed->diffs});
   unapplied_bytes_ += bytes;
   unapplied_pages_ += sealed->diffs;
+  account_.add_pages(sealed->diffs);
   // A write that spilled can still fit into one entry, if it rolled back or changed few bytes.
   if (!sealed->commits || database_.status().temp_bytes > 0) holds_run_ = true;
   if (sealed->commits) hand_over(*at);

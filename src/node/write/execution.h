@@ -19,6 +19,7 @@
 #include "node/consensus/consensus.h"
 #include "node/write/write.h"
 #include "sql/database.h"
+#include "sql/statistics/writer_account.h"
 #include "wire/attempt.h"
 
 namespace lockstep::node {
@@ -46,6 +47,9 @@ class Execution {
   // A write that runs for longer than `time_limit` is rolled back; zero: never.
   Execution(env::Env env, Duration time_limit, Consensus& consensus, sql::Database& database,
             Listener listener);
+
+  // Call this before the first write. `statistics` outlives the Execution.
+  void record_in(sql::StatementStatistics& statistics) { account_.record_in(statistics); }
 
   [[nodiscard]] bool is_ready() const;
   // Precondition: is_ready(), and the commands are stamped. `writes` may be empty. See
@@ -169,6 +173,7 @@ class Execution {
   std::uint64_t unapplied_bytes_ = 0;
   std::uint64_t unapplied_pages_ = 0;
   std::vector<sql::StreamId> closed_streams_;  // The executor has not been told yet.
+  sql::WriterAccount account_{env_.clock};
   Ticker watcher_;
   Ticker upload_ager_;  // While the executor holds uploads.
   Lifeline life_;
@@ -177,9 +182,14 @@ class Execution {
 template <class Work, class Done>
 void Execution::start_job(Work work, Done done) {
   CHECK(!std::exchange(is_busy_, true));
-  env::run_on(env_.lanes, {env::LaneKind::execute, 0}, std::move(work),
+  auto recorded = [work = std::move(work), samples = account_.begin_job(is_held())]() mutable {
+    const sql::SampleBuffer::Scope scope(samples);
+    return work();
+  };
+  env::run_on(env_.lanes, {env::LaneKind::execute, 0}, std::move(recorded),
               life_.guard([this, done = std::move(done)](auto value) mutable {
                 is_busy_ = false;
+                account_.end_job();
                 done(std::move(value));
                 poke();
               }));

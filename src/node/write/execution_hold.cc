@@ -9,6 +9,7 @@ namespace lockstep::node {
 
 void Execution::hold(Write write, const wire::Room& room) {
   CHECK(is_ready());
+  account_.acquire();
   const std::shared_ptr<WriterHold> hold = write.hold;
   Batch& batch = batch_.emplace(Batch{.writes = {}});
   batch.writes.push_back(std::move(write));
@@ -80,6 +81,7 @@ void Execution::on_held_step(HeldStep step, ProgressFn done) {
   }
   for (const std::string& warning : step.progress->warnings)
     env_.log.write(LogLevel::warning, "sql", warning);
+  if (step.progress->conflict) account_.add_conflict();
   const sql::StreamProgress::Writer writer = step.progress->writer;
   if (writer == sql::StreamProgress::Writer::sealing) {
     batch_->held.reset();

@@ -8,6 +8,7 @@
 #include "base/instruments.h"
 #include "sql/large_change.h"
 #include "sql/long_result.h"
+#include "sql/statistics/samples.h"
 #include "sql/stream/batched_statement.h"
 
 namespace lockstep::sql {
@@ -204,6 +205,7 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
       break;
     position_ = at;
     CHECK(command || statement == nullptr);
+    SampleBuffer::resume_at(at);
     if (!command || command->kind == wire::CommandKind::strong_read) {
       results.push_back(command ? CommandResult{} : whole_error("malformed command"));
       continue;
@@ -250,6 +252,7 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
 }
 
 Status BatchExecutor::finish_batch(std::size_t requests) {
+  SampleBuffer::resume_at(requests);
   TRY(store_changes());
   if (session_ != nullptr) TRY(session_->commit());
   if (requests > 1 && overlay_.pages_written() * kPageBytes >= kLargeChangeBytes) {

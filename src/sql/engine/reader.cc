@@ -9,6 +9,7 @@
 #include "base/no_memory.h"
 #include "sql/backup/backup.h"
 #include "sql/exec/request_runner.h"
+#include "sql/statistics/samples.h"
 #include "sql/util/sql_text.h"
 #include "wire/cluster_stamp.h"
 
@@ -91,8 +92,9 @@ Result<CommandResult> ConnectionReader::query(std::string_view bytes, const Aske
     return unless_fatal(std::move(renewed).error());
   auto result = run(bytes, asker);
   const bool fails_trial = !result && result.error().code == Errc::not_short;
-  if (fails_trial && finds_new_schema()) result = run(bytes, asker);
-  return result;
+  if (!fails_trial || !finds_new_schema()) return result;
+  SampleBuffer::restart_request();
+  return run(bytes, asker);
 }
 
 // To read a changed schema again may take more than a trial allows, and then none would ever pass

@@ -8,6 +8,7 @@
 #include "base/bugs.h"
 #include "sql/engine/write_session.h"
 #include "sql/exec/own_tables.h"
+#include "sql/statistics/samples.h"
 #include "sql/stream/batched_statement.h"
 #include "sql/stream/stream_statement.h"
 #include "sql/util/schema_text.h"
@@ -87,6 +88,7 @@ Result<std::optional<CommandResult>> WriteSession::find_stream_key(const std::st
 
 Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Batch& batch) {
   const TransactionRecord& record = work.repeat.value();
+  const SampleBuffer::RepeatScope not_counted;
   if (work.is_observed && record.begins) progress.observed.push_back(as_observed("BEGIN"));
   progress.state = record.start;
   for (std::size_t i = 0; i < record.statements.size(); ++i) {

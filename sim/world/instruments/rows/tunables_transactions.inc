@@ -84,6 +84,7 @@
 
 // Statements and idempotency keys.
 {"cached_statements_max", 2, 16},
+{"statement_statistics_max", 16, 40},
 {"cached_statement_text_max", 60, 200},
 {"cached_statement_bytes_max", 3'000, 12'000},
 {"stored_response_bytes_max", 300, 1'500,
