@@ -5,6 +5,7 @@
 #include "api/admin/cluster.h"
 #include "api/admin/licenses.h"
 #include "api/admin/running.h"
+#include "api/admin/top.h"
 #include "api/changes/feed.h"
 #include "api/console/console.h"
 #include "api/console/replication.h"
@@ -94,6 +95,7 @@ constexpr Route kRoutes[] = {
      {},
      observed_stepdown},
     {kRunningPath, false, "GET DELETE", true, {status, query}, serve_running},
+    {kTopPath, true, "GET DELETE", true, {status, query}, serve_top},
     {"/readyz", false, "GET", false, ready, serve_readyz, "num_readyz"},
     {"/licenses", true, "GET", false, status, serve_licenses},
     {"/debug/vars", true, "", true, status, serve_debug_vars},
@@ -159,7 +161,8 @@ Rule rule_of(const Route& route, std::string_view method, const Params& params) 
   // It changes what writes do, on all nodes.
   if (route.path == "/settings" && method != "GET" && !LOCKSTEP_BUG(permission_not_checked))
     return {.all = leader_ops};
-  if (route.path == kRunningPath && method != "GET") return {.all = leader_ops};
+  if ((route.path == kRunningPath || route.path == kTopPath) && method != "GET")
+    return {.all = leader_ops};
   return {.all = route.needs};
 }
 

@@ -36,6 +36,8 @@ constexpr auto kManualRows = std::to_array<ManualRow>({
     {"", "/db/request", "query", "execute"},
     {"GET", "/statements", "query", "status"},
     {"DELETE", "/statements", "leader-ops", "", "cancel"},
+    {"GET", "/top", "query", "status"},
+    {"", "/top", "leader-ops"},
     {"", "/db/load", "load", "", "load"},
     {"", "/boot", "load", "", "load"},
     {"", "/db/backup", "backup", "", "backup"},
