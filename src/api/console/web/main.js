@@ -11,6 +11,7 @@ import {queryView} from './query.js';
 import {runningView} from './running.js';
 import {schemaView} from './schema.js';
 import {remembered} from './storage.js';
+import {topView} from './top.js';
 
 /**
  * @typedef {object} View It is created once and then only hidden, so that its work continues.
@@ -30,6 +31,7 @@ const PAGES = [
   {title: 'Running', needs: [['query', 'status']], create: runningView},
   {title: 'Changes', needs: [['query']], create: changesView},
   {title: 'Backup', needs: [['backup'], ['load']], create: backupView},
+  {title: 'Top', needs: [['query', 'status']], create: topView},
 ];
 
 /** @param {string} selector */
