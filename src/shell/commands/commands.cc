@@ -169,7 +169,7 @@ std::span<const Command> setting_commands() {
 std::vector<Command> all_commands() {
   std::vector<Command> all;
   for (const auto part :
-       {setting_commands(), cluster_commands(), schema_commands(), file_commands()})
+       {setting_commands(), cluster_commands(), schema_commands(), file_commands(), top_commands()})
     all.insert(all.end(), part.begin(), part.end());
   std::ranges::sort(all, {}, &Command::name);
   return all;

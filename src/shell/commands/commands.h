@@ -27,6 +27,7 @@ std::span<const Command> setting_commands();  // commands.cc
 std::span<const Command> cluster_commands();  // commands_cluster.cc
 std::span<const Command> schema_commands();   // commands_schema.cc
 std::span<const Command> file_commands();     // commands_files.cc
+std::span<const Command> top_commands();      // commands_top.cc
 std::vector<Command> all_commands();
 
 // Does what the line says. Errc::invalid: there is no such command, or it wants other arguments.
