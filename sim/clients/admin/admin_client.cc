@@ -14,6 +14,7 @@
 #include "sim/clients/admin/marked_writes.h"
 #include "sim/clients/admin/permission_table.h"
 #include "sim/clients/admin/probe.h"
+#include "sim/clients/admin/statistics_oracle.h"
 #include "sim/judges/committed_log.h"
 #include "sim/world/admin/users.h"
 
@@ -42,6 +43,7 @@ class AdminClient::Run {
   explicit Run(World& world)
       : world_(world), rng_(world.rng().derive("admin client")), watched_(world.size()) {
     world.step_watchers.emplace_back([this](const Machine& machine) { watch(machine); });
+    watch_statistics(world);
     world.final_checks.emplace_back([this] { finish(); });
   }
 

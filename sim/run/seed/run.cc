@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/clients/admin/imports.h"
+#include "sim/clients/admin/statistics_oracle.h"
 #include "sim/clients/client.h"
 #include "sim/run/availability/confined_faults.h"
 #include "sim/run/availability/idle_check.h"
@@ -183,6 +184,7 @@ void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report
   if (!world.violations().any()) run_reopen_drill(world);
   if (!world.violations().any()) run_stall_drill(world);
   if (!world.violations().any()) run_preference_drill(world);
+  if (!world.violations().any()) run_statistics_drill(world);
 }
 
 void add_recording(const PlanRecorder& recorder, SeedReport& report) {
