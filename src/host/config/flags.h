@@ -58,8 +58,8 @@ struct Config {
   bool allow_mixed_sql = false;
   LogLevel raft_log_level = LogLevel::info;
   bool log_json = false;
-  Duration slow_query{};  // 0: none is reported
   bool statement_stats = true;
+  Duration slow_query{};  // 0: none is reported
   Duration raft_heartbeat_timeout = milliseconds(300);
   Duration raft_election_timeout = milliseconds(300);
   Duration raft_apply_timeout = seconds(10);
