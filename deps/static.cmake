@@ -54,3 +54,8 @@ if(fmt_VERSION VERSION_LESS 11)
 else()
   set(FMT fmt::fmt-header-only)
 endif()
+
+# An object, not an archive, so that the linker takes its definitions whatever the order of the libraries. It stays out of
+# link-time optimisation, because its callers are in archives that the optimiser does not see.
+add_library(lockstep_old_glibc OBJECT deps/old_glibc.c)
+target_compile_options(lockstep_old_glibc PRIVATE -fno-lto)

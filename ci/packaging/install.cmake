@@ -13,34 +13,30 @@ set(manual_lockstep-chaos "inject faults into a real Lockstep cluster")
 set(manual_lockstep-bench "HTTP load generator for Lockstep and rqlite")
 
 # With LOCKSTEP_STATIC, links the C++ runtime into a program and leaves out the unused parts of the archives.
+# Relocations are not packed, because a program with packed ones needs glibc 2.36.
 function(lockstep_link_runtime target)
   if(LOCKSTEP_STATIC)
     target_link_options(${target} PRIVATE -static-libstdc++ -static-libgcc LINKER:--gc-sections)
-  endif()
-  # Packed relocations make the server 680 kB smaller. A program that mold 1.10 packs does not load, so GNU ld links it.
-  if(LOCKSTEP_STATIC AND target STREQUAL "lockstepd")
-    set(packed -fuse-ld=bfd LINKER:-z,pack-relative-relocs)
-    check_linker_flag(CXX "${packed};LINKER:--fatal-warnings" LOCKSTEP_PACKS_RELOCATIONS)
-    if(LOCKSTEP_PACKS_RELOCATIONS)
-      target_link_options(${target} PRIVATE ${packed})
-    endif()
+    target_link_libraries(${target} PRIVATE lockstep_old_glibc)
   endif()
 endfunction()
 
-# Installs a program with its manual page and completions. Generating those runs the program, so cross builds and
-# instrumented builds have none.
+# Installs a program with its manual page and completions. Generating those runs the program, so instrumented
+# builds have none, nor have cross builds without an emulator.
 function(lockstep_install_program target component)
   lockstep_link_runtime(${target})
   install(TARGETS ${target} COMPONENT ${component})
-  if(CMAKE_CROSSCOMPILING OR LOCKSTEP_SANITIZE OR LOCKSTEP_FUZZ)
+  if((CMAKE_CROSSCOMPILING AND NOT CMAKE_CROSSCOMPILING_EMULATOR) OR LOCKSTEP_SANITIZE OR LOCKSTEP_FUZZ)
     return()
   endif()
   set(out ${CMAKE_BINARY_DIR}/manual)
   set(scripts describe help.awk manual.awk completion.awk)
   list(TRANSFORM scripts PREPEND ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/)
   set_property(TARGET ${target} APPEND PROPERTY LINK_DEPENDS ${scripts})
+  list(JOIN CMAKE_CROSSCOMPILING_EMULATOR " " emulator)
   add_custom_command(TARGET ${target} POST_BUILD VERBATIM
-    COMMAND ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/describe $<TARGET_FILE:${target}> ${out} ${LOCKSTEP_VERSION}
+    COMMAND ${CMAKE_COMMAND} -E env "LOCKSTEP_EMULATOR=${emulator}"
+            ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/describe $<TARGET_FILE:${target}> ${out} ${LOCKSTEP_VERSION}
             ${manual_${target}})
   install(FILES ${out}/${target}.1 DESTINATION ${CMAKE_INSTALL_MANDIR}/man1 COMPONENT ${component})
   install(FILES ${out}/${target} DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions COMPONENT ${component})
