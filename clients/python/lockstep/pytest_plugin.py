@@ -1,18 +1,19 @@
-"""A pytest plugin for `lockstep-sim test`. Outside the simulator it does nothing.
+"""A pytest plugin with the fixture `lockstep_node`, and with support for `lockstep-sim test`.
 
-It pauses the seed's faults during collection, setup and teardown, and reports each test's result.
+Under the simulator it pauses the seed's faults during collection, setup and teardown, and reports
+each test's result.
 pytest loads it from the installed package, or with `-p lockstep.pytest_plugin`.
 """
 from __future__ import annotations
 
 import sys
 import unittest
-from collections.abc import Generator
+from collections.abc import Generator, Iterator
 from typing import Any
 
 import pytest
 
-from . import _simulator
+from . import _node, _simulator
 
 _NAME = "lockstep-sim"
 
@@ -65,4 +66,26 @@ def pytest_load_initial_conftests(early_config: Any) -> None:
 @pytest.hookimpl(tryfirst=True)
 def pytest_configure(config: Any) -> None:
     """Begins the suite if a conftest.py has named the plugin, which is too late for the above."""
+    config.addinivalue_line("markers", "lockstep_flags(*flags): flags of lockstepd for the "
+                                       "fixture lockstep_node")
     _begin(config)
+
+
+@pytest.fixture
+def lockstep_node(request: Any) -> Iterator[_node.Node]:
+    """A private Lockstep node with an empty database, at `.address` and `.url`.
+
+    The closest marker `lockstep_flags` gives it flags. Its data is deleted after the test.
+    """
+    program = _node.find_server()
+    if program is None:
+        raise pytest.fail.Exception(
+            "The fixture lockstep_node needs the program lockstepd. Install the wheel "
+            "lockstep-db-server, or put lockstepd on the PATH.", pytrace=False)
+    marker = request.node.get_closest_marker("lockstep_flags")
+    try:
+        node = _node.Node(program, [str(flag) for flag in marker.args] if marker else [])
+    except _node.StartError as error:
+        raise pytest.fail.Exception(str(error), pytrace=False) from None
+    yield node
+    node.stop()
