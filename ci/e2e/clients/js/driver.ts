@@ -1,0 +1,96 @@
+// Lets js_client_test use the client. Each line of input is a JSON array with a command and its arguments, and each
+// line of output has its `value`, or its error's `code` and `message`.
+import { createInterface } from "node:readline";
+import { Cluster, errorCode } from "lockstep-db";
+import type { ChangeOptions, ClusterOptions, Commit, TransactionMode, TransactionOptions } from "lockstep-db";
+import { Client, Stream } from "./hrana.js";
+
+let cluster: Cluster;
+let client: Client;
+let stream: Stream;
+let feed: AsyncGenerator<Commit>;
+let feedControl: AbortController;
+const warnings: string[] = [];
+const reads: (string | null)[][] = [];
+// If there are any, each response to a request with a key gets the next of these as its X-Lockstep-Position.
+let positions: (string | null)[] = [];
+// In this many further responses, SQLITE_ERROR becomes a conflict.
+let fakeConflicts = 0;
+
+async function observedFetch(url: string, init: RequestInit): Promise<Response> {
+  const sent = new Headers(init.headers);
+  if (!sent.has("idempotency-key")) return fetch(url, init);
+  reads.push([sent.get("x-lockstep-read-level"), sent.get("x-lockstep-position")]);
+  const response = await fetch(url, init);
+  if (fakeConflicts-- > 0) {
+    return new Response((await response.text()).replace("SQLITE_ERROR", "SQLITE_BUSY_SNAPSHOT"), response);
+  }
+  const position = positions.shift();
+  if (position === undefined) return response;
+  const headers = new Headers(response.headers);
+  headers.delete("x-lockstep-position");
+  if (position) headers.set("x-lockstep-position", position);
+  return new Response(await response.text(), { status: response.status, headers });
+}
+
+const commands = {
+  connect(hosts: string, options: ClusterOptions) {
+    cluster = new Cluster(hosts, { fetch: observedFetch, onWarning: (text) => warnings.push(text), ...options });
+    client = new Client(cluster);
+  },
+  async fetch(path: string, init: RequestInit) {
+    const response = await cluster.fetch(cluster.url + path, init);
+    return [response.status, await response.text()];
+  },
+  execute: (...statements: string[]) => client.execute(...statements),
+  async begin(mode: Exclude<TransactionMode, "exclusive">) { stream = await client.transaction(mode); },
+  run: (...statements: string[]) => stream.run(statements),
+  commit: () => stream.commit(),
+  rollback: () => stream.rollback(),
+  /** In the first `conflicts` attempts, another stream runs `rival` after the first statement. Returns the attempts. */
+  async transaction(statements: string[], options: TransactionOptions, rival = "", conflicts = 0) {
+    let attempts = 0;
+    return cluster.transaction(client, async (tx) => {
+      attempts++;
+      for (const sql of statements) {
+        await tx.run([sql]);
+        if (sql === statements[0] && attempts <= conflicts) await client.execute(rival);
+      }
+      return attempts;
+    }, options);
+  },
+  follow(options: ChangeOptions) {
+    feedControl = new AbortController();
+    feed = cluster.changes({ ...options, signal: feedControl.signal });
+  },
+  next: async () => (await feed.next()).value,
+  abortWhileWaiting() {
+    setTimeout(() => feedControl.abort(new Error("enough")), 50);
+    return feed.next();
+  },
+  warnings: () => warnings.splice(0),
+  reads: () => reads.splice(0),
+  givePositions(...given: (string | null)[]) { positions = given; },
+  giveConflicts(count: number) { fakeConflicts = count; },
+  readPosition: () => cluster.readPosition(),
+  readAfter: (position?: string) => cluster.readAfter(position),
+};
+
+function showTypes(_: string, value: unknown): unknown {
+  if (typeof value === "bigint") return `${value}n`;
+  return value instanceof Uint8Array ? `bytes ${value}` : value;
+}
+
+async function serve(): Promise<void> {
+  for await (const line of createInterface({ input: process.stdin })) {
+    const [name, ...values] = JSON.parse(line);
+    try {
+      const command = commands[name as keyof typeof commands] as (...given: unknown[]) => unknown;
+      console.log(JSON.stringify({ value: await command(...values) ?? null }, showTypes));
+    } catch (error) {
+      console.log(JSON.stringify({ code: errorCode(error) ?? "", message: (error as Error).message }));
+    }
+  }
+}
+
+void serve();

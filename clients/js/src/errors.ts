@@ -1,0 +1,42 @@
+// Error codes, and how to find them in the errors that libraries wrap around them.
+
+/** After these codes a transaction has had no effect, and can succeed if it is run again. */
+export const RETRYABLE_CODES: ReadonlySet<string> = new Set([
+  "SQLITE_BUSY", "SQLITE_BUSY_SNAPSHOT", "STREAM_EXPIRED", "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE",
+]);
+
+/** Other transactions can cause these codes. */
+export const CONFLICT_CODES: ReadonlySet<string> = new Set(["SQLITE_BUSY_SNAPSHOT", "TRANSACTION_TIMEOUT"]);
+
+const CAUSES_MAX = 16;
+
+/** An error of the options or of the change feed. Statements fail with the errors of the library that sent them. */
+export class LockstepError extends Error {
+  readonly code: string;
+
+  constructor(code: string, message: string) {
+    super(message);
+    this.name = "LockstepError";
+    this.code = code;
+  }
+}
+
+/** Returns the error and its chain of causes, outermost first. */
+export function causesOf(error: unknown): { code?: unknown; message?: unknown }[] {
+  const chain = [];
+  for (let each = error; typeof each === "object" && each !== null && chain.length < CAUSES_MAX;) {
+    chain.push(each);
+    each = (each as { cause?: unknown }).cause;
+  }
+  return chain;
+}
+
+/** Returns the `code` of the error, or of its first cause that has one. Drizzle wraps the errors of libSQL. */
+export function errorCode(error: unknown): string | undefined {
+  return causesOf(error).map((each) => each.code).find((code): code is string => typeof code === "string");
+}
+
+/** Tells whether the transaction that failed with this error has had no effect, and may succeed if it is run again. */
+export function isRetryable(error: unknown): boolean {
+  return RETRYABLE_CODES.has(errorCode(error) ?? "");
+}
