@@ -28,7 +28,7 @@ JOINED_SCRIPTS = "sim/run/explain/page/*.js"
 # Scripts in other folders import modules from this one.
 SHARED_MODULES = "ci/lib"
 LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".js": "JavaScript",
-             ".py": "Python", ".sh": "shell"}
+             ".py": "Python", ".sh": "shell", ".ts": "TypeScript"}
 EXEMPT_LIST = "ci/lint/exempt.txt"
 # The preset compiles each file alone, so its compilation database has an entry for each.
 CONFIGURE = ["cmake", "--preset", "clang", "-Wno-dev"]
@@ -112,6 +112,8 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
         # A Node.js that is not Debian's does not look for modules in Debian's folders.
         yield ["env", "NODE_PATH=/usr/share/nodejs:/usr/lib/nodejs", "eslint", "--no-eslintrc",
                "--no-ignore", "--config=ci/lint/eslintrc.json", "--format=unix", *names]
+    elif language == "TypeScript":
+        yield ["ci/lint/check_typescript", *names]
     elif language == "Go":
         for package in [] if lacks_go("go vet") else sorted({file.parent for file in files}):
             yield ["env", f"--chdir={package}", "go", "vet", "."]
