@@ -1,4 +1,4 @@
-"""Lists the API of this checkout's Python and Go clients, by running the programs in clients/."""
+"""Lists the API of this checkout's clients, by running the programs in clients/."""
 import functools
 import re
 import shutil
@@ -29,6 +29,8 @@ def missing_tools():
                for name, module in PYTHON_LISTS.items() if not python_with(module)}
     if problem := go_problem():
         missing["go"] = problem
+    if not shutil.which("tsc"):
+        missing["typescript"] = "tsc is not installed; install node-typescript"
     return missing
 
 
@@ -51,3 +53,6 @@ def observe_clients(node, scratch, lists, skipped):
     if "go" not in skipped:
         lists["go"] = lines_of(["go", "run", ".", ROOT / "clients/go", node.http, scratch / "tls"],
                                programs, node)
+    if "typescript" not in skipped:
+        lists["typescript"] = lines_of(["node", programs / "typescript_api.cjs",
+                                        ROOT / "clients/js", shutil.which("tsc")], scratch, node)
