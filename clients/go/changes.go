@@ -255,7 +255,11 @@ func (f *feed) follow(ctx context.Context, from *choice) (*Error, error) {
 		}
 		// A node that is cut off from the others keeps reporting its old position.
 		if len(line.Events) == 0 && len(f.cluster.nodes) > 1 {
-			if found := f.cluster.lookUp(ctx, from.node); found.isLeader && found.node != from.node {
+			if f.cluster.session != nil {
+				if from.node.probe(ctx, f.cluster.clusterID()).rank(f.cluster.clusterID()) < rankKnowsLeader {
+					return newError(codeUnavailable, "%s knows no leader", address), nil
+				}
+			} else if found := f.cluster.lookUp(ctx, from.node); found.isLeader && found.node != from.node {
 				return newError(codeUnavailable, "%s is not the leader", address), nil
 			}
 		}
@@ -265,6 +269,9 @@ func (f *feed) follow(ctx context.Context, from *choice) (*Error, error) {
 func (f *feed) deliver(commit Commit) error {
 	if f.hasBegun && len(commit.Events) == 0 && commit.Index <= f.options.After.Index {
 		return nil
+	}
+	if f.cluster.session != nil && len(commit.Events) > 0 {
+		f.cluster.session.NoteCommit(commit.ClusterID, commit.Index)
 	}
 	position := commit.Position
 	f.hasBegun, f.options.After = true, &position

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"lockstep/internal/session"
 )
 
 const (
@@ -57,7 +59,8 @@ func (n *node) ask(ctx context.Context, c call, body ...[]byte) (head response, 
 type choice struct {
 	node     *node
 	isLeader bool
-	usesMax  int64 // For a follower.
+	isBest   bool  // It is the leader, or with session reads the first address, so no lookup could improve it.
+	usesMax  int64 // For any other node.
 	uses     atomic.Int64
 	failed   atomic.Bool
 }
@@ -67,7 +70,8 @@ type cluster struct {
 	config       Config
 	nodes        []*node
 	current      atomic.Pointer[choice]
-	lookingUp    chan struct{} // Held during a lookup.
+	lookingUp    chan struct{}    // Held during a lookup.
+	session      *session.Tracker // Nil unless the read level is session.
 	hasResponded atomic.Bool
 	isClosed     atomic.Bool
 	background   sync.RWMutex // Each background request holds it for reading.
@@ -90,6 +94,9 @@ func newCluster(config Config) *cluster {
 		}
 		c.nodes = append(c.nodes, n)
 	}
+	if config.ReadLevel == readSession {
+		c.session = new(session.Tracker)
+	}
 	c.config.Password = ""
 	c.id.Store("")
 	c.isSurveyed.Store(len(c.nodes) == 1)
@@ -99,11 +106,11 @@ func newCluster(config Config) *cluster {
 	return c
 }
 
-// choose returns the node for a new request: the leader if possible. Setting the choice's field
-// `failed` causes another lookup.
+// choose returns the node for a new request: the leader if possible, or with session reads the first
+// address that knows a leader. Setting the choice's field `failed` causes another lookup.
 func (c *cluster) choose(ctx context.Context) *choice {
 	known := c.current.Load()
-	if len(c.nodes) == 1 || (!known.failed.Load() && (known.isLeader || known.uses.Add(1) != known.usesMax)) {
+	if len(c.nodes) == 1 || (!known.failed.Load() && (known.isBest || known.uses.Add(1) != known.usesMax)) {
 		return known
 	}
 	select {
@@ -113,7 +120,11 @@ func (c *cluster) choose(ctx context.Context) *choice {
 		return known
 	}
 	if c.current.Load() == known {
-		found := c.lookUp(ctx, known.node)
+		last := known.node
+		if c.session != nil && !known.failed.Load() {
+			last = c.nodes[len(c.nodes)-1]
+		}
+		found := c.lookUp(ctx, last)
 		found.usesMax = 4
 		if !known.failed.Load() {
 			found.usesMax = min(2*known.usesMax, followerUsesMax)
@@ -146,8 +157,11 @@ func (c *cluster) lookUp(ctx context.Context, last *node) *choice {
 		}
 		select {
 		case got := <-reports:
-			if answered++; got.rank(own) == rankLeader {
-				return &choice{node: got.node, isLeader: true}
+			answered++
+			if isLeader := got.rank(own) == rankLeader; c.session != nil && got.rank(own) >= rankKnowsLeader {
+				return &choice{node: got.node, isLeader: isLeader, isBest: got.node == c.nodes[0]}
+			} else if isLeader {
+				return &choice{node: got.node, isLeader: true, isBest: true}
 			}
 			if got.rank(own) > best.rank(own) {
 				best = got

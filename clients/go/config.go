@@ -34,6 +34,9 @@ type Config struct {
 	NodeTimeout time.Duration
 	// TxLock is "deferred" (the default), "immediate" or "exclusive", as in SQLite's BEGIN.
 	TxLock string
+	// ReadLevel is "linearizable" (the default) or "session". With "session" the pool uses the first
+	// address that works, and reads see at least all that the pool has written or read.
+	ReadLevel string
 	// Pragmas are set on every connection, for example {"foreign_keys": "on"}.
 	Pragmas map[string]string
 	// Location is the time zone of scanned times. By default they keep their stored offset.
@@ -48,6 +51,11 @@ func (c Config) String() string {
 // GoString leaves the password out.
 func (c Config) GoString() string { return c.String() }
 
+const (
+	readLinearizable = "linearizable"
+	readSession      = "session"
+)
+
 var hostPattern = regexp.MustCompile(`^[\w.:%-]+$`)
 
 func isAddress(address string) bool {
@@ -61,6 +69,7 @@ func (c *Config) complete() error {
 	c.Timeout = cmp.Or(c.Timeout, 30*time.Second)
 	c.NodeTimeout = cmp.Or(c.NodeTimeout, 3*time.Second)
 	c.TxLock = cmp.Or(strings.ToLower(c.TxLock), "deferred")
+	c.ReadLevel = cmp.Or(c.ReadLevel, readLinearizable)
 	bad := slices.IndexFunc(c.Addresses, func(address string) bool { return !isAddress(address) })
 	switch {
 	case len(c.Addresses) == 0:
@@ -71,6 +80,8 @@ func (c *Config) complete() error {
 		return fmt.Errorf("lockstep: the timeouts are %s and %s, and must be positive", c.Timeout, c.NodeTimeout)
 	case !slices.Contains([]string{"deferred", "immediate", "exclusive"}, c.TxLock):
 		return fmt.Errorf("lockstep: txlock is %q, and must be deferred, immediate or exclusive", c.TxLock)
+	case c.ReadLevel != readLinearizable && c.ReadLevel != readSession:
+		return fmt.Errorf("lockstep: read_level is %q, and must be linearizable or session", c.ReadLevel)
 	case strings.Contains(c.User, ":") || (c.User == "" && c.Password != ""):
 		return errors.New("lockstep: a password needs a user name, which must not contain a colon")
 	}
@@ -192,6 +203,8 @@ func (p *dsnParser) addOption(option string) error {
 		p.keyFile = value
 	case "txlock":
 		p.config.TxLock = value
+	case "read_level":
+		p.config.ReadLevel = value
 	case "tls":
 		isOn, ok := parseBool(value)
 		if !ok {
@@ -215,7 +228,7 @@ func (p *dsnParser) addOption(option string) error {
 		}
 		if !slices.Contains(connectionPragmas, name) {
 			return errors.New("is unknown; the options are user, password, tls, ca_file, cert_file, key_file, " +
-				"timeout, node_timeout, txlock, loc, and the PRAGMAs " + strings.Join(connectionPragmas, ", "))
+				"timeout, node_timeout, txlock, read_level, loc, and the PRAGMAs " + strings.Join(connectionPragmas, ", "))
 		}
 		if p.config.Pragmas == nil {
 			p.config.Pragmas = map[string]string{}

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"slices"
 
+	"lockstep/internal/session"
 	"lockstep/internal/undo"
 )
 
@@ -25,19 +26,21 @@ type conn struct {
 	tx     transaction
 
 	lastCallFailed bool
+	isPinging      bool
 }
 
 // transaction describes the open transaction, or else the last one.
 type transaction struct {
-	ctx         context.Context // Set if BeginTx began it.
-	pending     string          // A BEGIN that will travel with the first statement.
-	bySavepoint bool            // SAVEPOINT began it, so a RELEASE may commit it.
-	hasWritten  bool            // As the node has told. For release 0.3.0 it goes by the statements' first words.
-	isReadOnly  bool            // The server refuses its writes.
-	isPooled    bool            // It stays open while its connection is in the pool.
-	wasGivenUp  bool            // IsValid has rolled it back, which the program's next statement may still ask for.
-	undos       []func()        // To be called if it fails with ErrRetryable.
-	failure     error           // Why it is gone. Every statement fails until the client ends it.
+	ctx            context.Context // Set if BeginTx began it.
+	isLinearizable bool            // It has the level sql.LevelLinearizable.
+	pending        string          // A BEGIN that will travel with the first statement.
+	bySavepoint    bool            // SAVEPOINT began it, so a RELEASE may commit it.
+	hasWritten     bool            // As the node has told. For release 0.3.0 it goes by the statements' first words.
+	isReadOnly     bool            // The server refuses its writes.
+	isPooled       bool            // It stays open while its connection is in the pool.
+	wasGivenUp     bool            // IsValid has rolled it back, which the program's next statement may still ask for.
+	undos          []func()        // To be called if it fails with ErrRetryable.
+	failure        error           // Why it is gone. Every statement fails until the client ends it.
 }
 
 func (c *conn) inTransaction() bool {
@@ -111,7 +114,14 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	isInside := wasOpen || first.mayOpen()
 	mayCommit := (writes && !isInside) || last == verbCommit || (last == verbRelease && c.tx.bySavepoint)
 
-	answer, err := c.stream.send(ctx, request{statements: statements, wantsRows: wantsRows, mayCommit: mayCommit})
+	r := request{statements: statements, wantsRows: wantsRows, mayCommit: mayCommit}
+	if c.stream.cluster.session != nil {
+		r.isLinearizable, r.floors = c.tx.isLinearizable || c.isPinging, session.Floors(ctx)
+		if c.tx.ctx != nil {
+			r.floors = append(r.floors, session.Floors(c.tx.ctx)...)
+		}
+	}
+	answer, err := c.stream.send(ctx, r)
 	// A response without a baton is a stored one, so its request has written.
 	c.tx.hasWritten = c.tx.hasWritten || (writes && !answer.tellsWriter) || (err == nil && (c.stream.usedWriter || answer.baton == ""))
 	for i := range answer.succeeded {
@@ -133,6 +143,9 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	}
 	if err == nil {
 		err = answer.err
+	}
+	if failure, ok := err.(*Error); ok {
+		failure.session = c.stream.cluster.session
 	}
 	if wasOpen {
 		c.noteFailure(err, answer.err != nil, first)
@@ -245,6 +258,8 @@ func (c *conn) CheckNamedValue(arg *driver.NamedValue) error {
 
 // Ping checks that the node can serve a linearizable read.
 func (c *conn) Ping(ctx context.Context) error {
+	c.isPinging = true
+	defer func() { c.isPinging = false }()
 	_, err := c.runText(ctx, "SELECT 1", nil, false)
 	return err
 }

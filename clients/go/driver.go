@@ -10,10 +10,13 @@
 package lockstep
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"database/sql/driver"
 	"slices"
+
+	"lockstep/internal/session"
 )
 
 func init() { sql.Register("lockstep", Driver{}) }
@@ -42,7 +45,7 @@ func (Driver) OpenConnector(dsn string) (driver.Connector, error) {
 }
 
 // NewConnector returns a connector for sql.OpenDB. Its connections share what they know about the
-// leader.
+// leader, and the position of session reads.
 func NewConnector(config Config) (driver.Connector, error) {
 	if err := config.complete(); err != nil {
 		return nil, err
@@ -52,6 +55,27 @@ func NewConnector(config Config) (driver.Connector, error) {
 		return nil, err
 	}
 	return &connector{newCluster(config), settings}, nil
+}
+
+// ReadPosition returns a text for [ReadAfter] that covers all that the pool has written or read, and
+// the positions of the context. It sends no request. For a pool without session reads, the text makes
+// the next read linearizable.
+func ReadPosition(ctx context.Context, db *sql.DB) string {
+	opened, _ := db.Driver().(Driver)
+	if opened.cluster == nil || opened.cluster.session == nil {
+		return session.Unknown
+	}
+	return cmp.Or(opened.cluster.session.Begin(opened.cluster.clusterID(), session.Floors(ctx)).Position, session.Unknown)
+}
+
+// ReadAfter returns a context whose session reads also see all that a [ReadPosition] of another pool
+// or process covers. The text need not be trusted: an invalid one makes a read linearizable. An empty
+// one has no effect.
+func ReadAfter(ctx context.Context, position string) context.Context {
+	if position == "" {
+		return ctx
+	}
+	return session.WithFloor(ctx, position)
 }
 
 type connector struct {

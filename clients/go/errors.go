@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+
+	"lockstep/internal/session"
 )
 
 // Use errors.Is to match an error of the driver with these.
@@ -66,6 +68,8 @@ type Error struct {
 	isUnsent     bool // The request has not been executed by any node.
 	isFinal      bool // The request must not be sent again.
 	isStreamLost bool // The node has said that the stream was lost with its owner.
+
+	session *session.Tracker // That of the pool, if it has session reads.
 }
 
 func newError(code, format string, arguments ...any) *Error {

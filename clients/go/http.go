@@ -34,7 +34,7 @@ type httpConn struct {
 }
 
 // call is the head of a request. Empty headers are left out.
-type call struct{ target, key, clusterID, nodeToken string }
+type call struct{ target, key, clusterID, nodeToken, readLevel, position string }
 
 func (n *node) dial(ctx context.Context) (*httpConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
@@ -63,6 +63,7 @@ type response struct {
 	closes bool // The connection cannot be used again.
 
 	clusterID, nodeToken string
+	position             string
 	isUnreachable        bool // Said of the node that a health check has named.
 	isStreamLost         bool
 	isAlone              bool // The node is the only member of its cluster, and not because of a recovery.
@@ -136,6 +137,8 @@ func (h *httpConn) send(c call, pieces ...[]byte) (response, error) {
 	out = appendHeader(out, "\r\nIdempotency-Key: ", c.key)
 	out = appendHeader(out, "\r\nX-Lockstep-Cluster-Id: ", c.clusterID)
 	out = appendHeader(out, "\r\nX-Lockstep-Node: ", c.nodeToken)
+	out = appendHeader(out, "\r\nX-Lockstep-Read-Level: ", c.readLevel)
+	out = appendHeader(out, "\r\nX-Lockstep-Position: ", c.position)
 	if len(pieces) > 0 {
 		out = append(out, "\r\nContent-Type: application/json\r\nContent-Length: "...)
 		out = strconv.AppendInt(out, int64(length), 10)
@@ -223,6 +226,8 @@ func (r *response) addHeader(line []byte) bool {
 		r.closes = r.closes || isToken(value, "close")
 	case isToken(name, "X-Lockstep-Cluster-Id"):
 		r.clusterID = string(value)
+	case isToken(name, "X-Lockstep-Position"):
+		r.position = string(value)
 	case isToken(name, "X-Lockstep-Node"):
 		r.nodeToken = string(value)
 	case isToken(name, "X-Lockstep-Node-Reachable"):

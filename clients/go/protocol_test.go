@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"lockstep/internal/session"
 )
 
 func readResponse(text string) (string, error) {
@@ -116,4 +118,33 @@ func TestScriptIsGroupedIntoRequests(t *testing.T) {
 	if got := strings.Join(requests, ", "); err != nil || got != "2 to [;] b, 4 to END, 3 to RELEASE s" {
 		t.Errorf("got %s and the error %v", got, err)
 	}
+}
+
+func TestLateResponseDoesNotRestoreALostPosition(t *testing.T) {
+	var tracker session.Tracker
+	expect := func(clusterID, wanted string) {
+		t.Helper()
+		if got := tracker.Begin(clusterID, nil).Position; got != wanted {
+			t.Fatalf("got the position %q, want %q", got, wanted)
+		}
+	}
+	early := tracker.Begin("a", nil)
+	tracker.End(tracker.Begin("a", nil), "")
+	tracker.End(early, "a.7")
+	expect("a", "")
+	tracker.End(tracker.Begin("a", nil), "a.9")
+	tracker.End(tracker.Begin("a", nil), "a.8")
+	expect("a", "a.9")
+	tracker.NoteCommit("a", 12)
+	expect("a", "a.12")
+
+	ofOldCluster := tracker.Begin("a", nil)
+	for range 2 {
+		expect("b", "")
+		tracker.End(tracker.Begin("b", nil), "b.2")
+	}
+	expect("b", "b.2")
+	tracker.End(ofOldCluster, "a.13")
+	expect("a", "")
+	expect("b", "")
 }

@@ -78,6 +78,7 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 		if err := s.repeat(ctx); err != nil {
 			return reply{}, err
 		}
+		r.isLinearizable = true
 		d = delivery{request: r, key: d.key, body: d.body, continues: true, staysOnNode: true}
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"lockstep/internal/session"
 )
 
 const (
@@ -40,10 +42,16 @@ func RunTransaction(ctx context.Context, db Beginner, options *sql.TxOptions, wo
 }
 
 // RetryTx is [Retry] for a function that passes the options which it receives to BeginTx. They are
-// the given ones at first. After six conflicts they begin the transaction with BEGIN EXCLUSIVE.
+// the given ones at first. After six conflicts they begin the transaction with BEGIN EXCLUSIVE. In a
+// pool with session reads, a repeat has at least the level sql.LevelLinearizable.
 func RetryTx(ctx context.Context, options *sql.TxOptions, transaction func(*sql.TxOptions) error) error {
 	conflicts := 0
-	return Retry(ctx, func() error {
+	readLinearizably := func(*session.Tracker) {
+		if options == nil || options.Isolation != LevelExclusive {
+			options = &sql.TxOptions{Isolation: sql.LevelLinearizable, ReadOnly: options != nil && options.ReadOnly}
+		}
+	}
+	return retry(ctx, readLinearizably, func() error {
 		if conflicts == conflictsBeforeLock && (options == nil || !options.ReadOnly) {
 			options = &sql.TxOptions{Isolation: LevelExclusive}
 		}
@@ -63,7 +71,14 @@ func isConflict(err error) bool {
 // Retry calls transaction again, with exponential backoff, while its error matches [ErrRetryable].
 // It returns the last error when the context ends, or one minute after the first failure. Use it
 // with a library that begins and commits transactions itself, and [RetryTx] if that takes options.
+//
+// With session reads it cannot tell the repeat from other requests, so the pool's next read is linearizable.
 func Retry(ctx context.Context, transaction func() error) error {
+	return retry(ctx, (*session.Tracker).Forget, transaction)
+}
+
+// retry calls readLinearizably before each repeat in a pool with session reads.
+func retry(ctx context.Context, readLinearizably func(*session.Tracker), transaction func() error) error {
 	var pauses backoff
 	for {
 		err := transaction()
@@ -71,6 +86,10 @@ func Retry(ctx context.Context, transaction func() error) error {
 			return err
 		}
 		if pauses.wait(ctx, retryLimit) {
+			var failure *Error
+			if errors.As(err, &failure) && failure.session != nil {
+				readLinearizably(failure.session)
+			}
 			continue
 		}
 		if ctx.Err() != nil {

@@ -15,13 +15,19 @@ import (
 	"errors"
 	"slices"
 	"syscall"
+
+	"lockstep/internal/session"
 )
 
 type request struct {
 	statements []statement
 	wantsRows  bool // Those of the last statement.
 	mayCommit  bool // Outside a transaction this goes by first words, and only decides the kind of error.
-	isOneShot  bool // It is not worth repeating.
+	isOneShot  bool // It ends a transaction without a write, and is not worth repeating.
+
+	// These matter only to a pool with session reads.
+	isLinearizable bool
+	floors         []*session.Floor
 }
 
 func (r *request) mayOpen() bool { return len(r.statements) > 0 && r.statements[0].verb.mayOpen() }
@@ -266,7 +272,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 	target := pipelinePath
 	if !d.staysOnNode {
 		s.choice = s.cluster.choose(ctx)
-		if s.choice.isLeader && d.failures == 0 {
+		if s.choice.isLeader && d.failures == 0 && s.cluster.session == nil {
 			target = leaderOnlyPath // This notices a new leader without an extra request.
 		}
 	}
@@ -288,7 +294,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 		for i, each := range s.settings {
 			pragmas[i].sql = "PRAGMA " + each.name + each.assignment
 		}
-		answer, failure := s.post(ctx, target, "", appendRequests(nil, pragmas, false), pragmas)
+		answer, failure := s.post(ctx, call{target: target}, appendRequests(nil, pragmas, false), pragmas, nil)
 		if failure == nil {
 			failure = answer.err
 		}
@@ -301,7 +307,18 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 		}
 	}
 	d.baton = s.baton
-	return s.post(ctx, target, d.key, d.body, d.statements)
+	return s.post(ctx, call{target: target, key: d.key, readLevel: s.readLevel(d)}, d.body, d.statements, d.floors)
+}
+
+// readLevel returns "" if the request takes no part in the pool's position. Every repeat is linearizable.
+func (s *stream) readLevel(d *delivery) string {
+	switch {
+	case s.cluster.session == nil || d.isOneShot || len(d.statements) == 0:
+		return ""
+	case d.isLinearizable || d.isRepeat || d.failures > 0:
+		return readLinearizable
+	}
+	return readSession
 }
 
 // connect makes sure that there is a connection to the chosen node.
@@ -313,13 +330,21 @@ func (s *stream) connect(ctx context.Context, mayBeSlow bool) (failure *Error) {
 	return failure
 }
 
-func (s *stream) post(ctx context.Context, target, key string, requests []byte, statements []statement) (reply, *Error) {
+func (s *stream) post(ctx context.Context, c call, requests []byte, statements []statement, floors []*session.Floor) (reply, *Error) {
 	if failure := s.connect(ctx, true); failure != nil {
 		return reply{}, failure
 	}
 	h, address := s.http, s.choice.node.address
 	s.head = appendBaton(s.head[:0], s.baton)
-	head, err := h.exchange(ctx, call{target: target, key: key, clusterID: s.clusterID}, s.head, requests)
+	var ticket session.Ticket
+	if c.readLevel != "" {
+		ticket = s.cluster.session.Begin(s.clusterID, floors)
+	}
+	c.clusterID, c.position = s.clusterID, ticket.Position
+	head, err := h.exchange(ctx, c, s.head, requests)
+	if c.readLevel != "" {
+		s.cluster.session.End(ticket, head.position)
+	}
 	if head.closes {
 		s.http = nil
 	}
@@ -335,7 +360,7 @@ func (s *stream) post(ctx context.Context, target, key string, requests []byte, 
 	if !s.cluster.hasResponded.Load() {
 		s.cluster.hasResponded.Store(true)
 	}
-	failure := s.refusal(ctx, target, &head)
+	failure := s.refusal(ctx, c.target, &head)
 	if s.cluster.noteSize(head.clusterID, head.isAlone); failure != nil {
 		head.parts.close()
 		return reply{}, failure

@@ -12,7 +12,8 @@ import (
 // then holds the writer from the start, also in concurrent mode.
 const LevelExclusive sql.IsolationLevel = 1 << 16
 
-// BeginTx accepts every isolation level, because all transactions are strictly serializable.
+// BeginTx accepts every isolation level, because all transactions are serializable. In a pool with
+// session reads, sql.LevelLinearizable makes the transaction read linearizably.
 func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
 	lock := c.stream.cluster.config.TxLock
 	if level := sql.IsolationLevel(options.Isolation); level == LevelExclusive {
@@ -33,7 +34,7 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 			return nil, err
 		}
 	}
-	c.tx.ctx = ctx
+	c.tx.ctx, c.tx.isLinearizable = ctx, sql.IsolationLevel(options.Isolation) == sql.LevelLinearizable
 	return txHandle{c}, nil
 }
 

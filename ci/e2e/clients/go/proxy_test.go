@@ -45,7 +45,7 @@ type proxy struct {
 	before   func()       // Called before a request or its response is lost.
 	silent   atomic.Value // The address of a node.
 	held     chan struct{}
-	requests []string // The node's address and the body of each request.
+	requests []string // The node's address, the body, the read level and the position of each request.
 }
 
 func (p *proxy) arm(f fault, part string, times int) {
@@ -82,7 +82,8 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 		}
 		p.Lock()
 		hit, before := none, p.before
-		if p.requests = append(p.requests, address+" "+string(body)); p.times > 0 && bytes.Contains(body, []byte(p.part)) {
+		level := r.Header.Get("X-Lockstep-Read-Level") + "@" + r.Header.Get("X-Lockstep-Position")
+		if p.requests = append(p.requests, address+" "+string(body)+" "+level); p.times > 0 && bytes.Contains(body, []byte(p.part)) {
 			hit, p.times = p.fault, p.times-1
 		}
 		if hit == delayRequest {
