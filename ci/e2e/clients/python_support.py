@@ -31,6 +31,8 @@ class Proxy:
     def __init__(self, address: str) -> None:
         self.address = address
         self.requests: list[bytes] = []
+        self.headers: list[dict[str, str]] = []  # Those of `requests`.
+        self.hidden_headers: set[str] = set()  # They are removed from responses.
         self.rewrite: Callable[[bytes], bytes] = lambda body: body
         self._faults: list[tuple[bytes, Fault]] = []
         proxy = self
@@ -45,6 +47,7 @@ class Proxy:
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["Content-Length"]))
                 proxy.requests.append(body)
+                proxy.headers.append(dict(self.headers))
                 body = proxy.rewrite(body)
                 self.headers.replace_header("Content-Length", str(len(body)))
                 self.relay(body)
@@ -72,7 +75,8 @@ class Proxy:
                     return
                 self.send_response(status)
                 for name, value in returned:
-                    if name.lower().startswith(("x-lockstep-", "content-type")):
+                    if name.lower().startswith(("x-lockstep-", "content-type")) and (
+                            name not in proxy.hidden_headers):
                         self.send_header(name, value)
                 self.send_header("Transfer-Encoding", "chunked")
                 self.end_headers()

@@ -17,6 +17,7 @@ from ._limits import (SQLITE_LIMIT_ATTACHED, SQLITE_LIMIT_COLUMN, SQLITE_LIMIT_C
                       SQLITE_LIMIT_LIKE_PATTERN_LENGTH, SQLITE_LIMIT_SQL_LENGTH,
                       SQLITE_LIMIT_TRIGGER_DEPTH, SQLITE_LIMIT_VARIABLE_NUMBER,
                       SQLITE_LIMIT_VDBE_OP, SQLITE_LIMIT_WORKER_THREADS)
+from ._session import linearizable_reads, read_after, read_position
 from ._values import (PARSE_COLNAMES, PARSE_DECLTYPES, PrepareProtocol, adapters, converters,
                       register_adapter, register_converter)
 
@@ -31,8 +32,9 @@ __all__ = [
     "SQLITE_LIMIT_TRIGGER_DEPTH", "SQLITE_LIMIT_VARIABLE_NUMBER", "SQLITE_LIMIT_VDBE_OP",
     "SQLITE_LIMIT_WORKER_THREADS", "Time", "TimeFromTicks", "Timestamp", "TimestampFromTicks",
     "Warning", "adapters", "apilevel", "connect", "converters", "follow_changes", "is_retryable",
-    "paramstyle", "register_adapter", "register_converter", "retry", "run_transaction",
-    "sqlite_version", "sqlite_version_info", "threadsafety"]
+    "linearizable_reads", "paramstyle", "read_after", "read_position", "register_adapter",
+    "register_converter", "retry", "run_transaction", "sqlite_version", "sqlite_version_info",
+    "threadsafety"]
 
 __version__ = "0.4.0.dev0"
 

@@ -50,16 +50,22 @@ class Backoff:
         self._deadline: float | None = None
         self._pause = 0.0
 
-    def wait(self) -> bool:
-        """Sleeps before the next attempt. Returns false if the time is up."""
+    def next_pause(self) -> float | None:
+        """Returns the seconds to sleep before the next attempt, or None if the time is up."""
         now = time.monotonic()
         if self._deadline is None:
             self._deadline = now + self.timeout
         if now >= self._deadline:
-            return False
-        time.sleep(min(self._pause * _jitter.uniform(0.5, 1), self._deadline - now))
+            return None
+        pause = min(self._pause * _jitter.uniform(0.5, 1), self._deadline - now)
         self._pause = min(max(2 * self._pause, 0.01), 0.5)
-        return True
+        return pause
+
+    def wait(self) -> bool:
+        """Sleeps before the next attempt. Returns false if the time is up."""
+        if (pause := self.next_pause()) is not None:
+            time.sleep(pause)
+        return pause is not None
 
 
 class ClusterBackoff(Backoff):
@@ -95,11 +101,14 @@ class ClusterBackoff(Backoff):
 class Cluster:
     """Is shared by all connections of a process that have the same options.
 
-    It has no lock: threads that race can only cause a needless lookup.
+    It has no lock: threads that race can only cause a needless lookup. With `prefers_first`, the
+    first listed node that knows a leader takes the leader's place, as session reads need.
     """
 
-    def __init__(self, nodes: list[Node]) -> None:
+    def __init__(self, nodes: list[Node], prefers_first: bool = False) -> None:
         self.nodes = nodes
+        self._prefers_first = prefers_first
+        self._has_failed = False  # The preferred node has failed since the last lookup.
         self.identity = Identity(nodes)
         self.sqlite_versions: dict[str, str] = {}  # By the cluster's ID.
         self._preferred = nodes[0]
@@ -134,6 +143,7 @@ class Cluster:
         if node is self._preferred:
             self._preferred = self.nodes[(self.nodes.index(node) + 1) % len(self.nodes)]
             self._requests_left, self._interval = 0, _LOOKUP_INTERVAL_MIN
+            self._has_failed = True
 
     def confirm(self, node: Node) -> Response:
         """Asks for the node's role. Raises WrongCluster if it is in another cluster."""
@@ -157,6 +167,7 @@ class Cluster:
             self._preferred = min(statuses, key=statuses.__getitem__)
         if 200 not in statuses.values() and 301 not in statuses.values():
             self._skips.clear()
+        self._has_failed = False
         self._requests_left = 0 if self._needs_vote else self._interval
         self._interval = min(2 * self._interval, _LOOKUP_INTERVAL_MAX)
 
@@ -208,7 +219,8 @@ class Cluster:
 
     def _find_leader(self, known: dict[Node, Response | None]) -> tuple[dict[Node, int], Reports]:
         """Returns the statuses of this cluster's nodes, and the responses of the other nodes."""
-        first = self.nodes.index(self._preferred)
+        starts_over = self._prefers_first and not self._has_failed
+        first = 0 if starts_over else self.nodes.index(self._preferred)
         statuses: dict[Node, int] = {}
         strangers: dict[Node, Response] = {}
         for node in self.nodes[first:] + self.nodes[:first]:
@@ -221,14 +233,16 @@ class Cluster:
                 strangers[node] = response
                 continue
             statuses[node] = response.status
-            if response.status == 200:
-                self._interval = _LOOKUP_INTERVAL_MAX
+            if response.status == 200 or (self._prefers_first and response.status == 301):
+                if not self._prefers_first or node is self.nodes[0]:
+                    self._interval = _LOOKUP_INTERVAL_MAX
                 break
         return statuses, strangers
 
 
 def find_cluster(hosts: Hosts, user: str | None, password: str | None, tls: bool | ssl.SSLContext,
-                 ca_file: File, cert_file: File, key_file: File, node_timeout: float) -> Cluster:
+                 ca_file: File, cert_file: File, key_file: File, node_timeout: float,
+                 prefers_first: bool) -> Cluster:
     if not isinstance(hosts, str):
         if not isinstance(hosts, Sequence) or not all(isinstance(each, str) for each in hosts):
             raise InterfaceError("hosts must be a string such as 'db1:4001,db2:4001', or a list of "
@@ -239,7 +253,8 @@ def find_cluster(hosts: Hosts, user: str | None, password: str | None, tls: bool
     check_seconds("node_timeout", node_timeout, 0.001, 86400)
     files = (ca_file or None, cert_file or None, key_file or None)
     return _make_cluster(hosts, user or "", password or "", tls, files,
-                         tuple(_modified(file) for file in files if file), node_timeout)
+                         tuple(_modified(file) for file in files if file), node_timeout,
+                         prefers_first)
 
 
 def check_seconds(name: str, value: object, low: float = 0, high: float = float("inf")) -> None:
@@ -259,7 +274,7 @@ def _modified(file: str | os.PathLike[str]) -> int:
 @functools.lru_cache(maxsize=32)
 def _make_cluster(hosts: str, user: str, password: str, tls: bool | ssl.SSLContext,
                   files: tuple[File, File, File], versions: tuple[int, ...],
-                  node_timeout: float) -> Cluster:
+                  node_timeout: float, prefers_first: bool) -> Cluster:
     addresses = [each.strip() for each in hosts.split(",") if each.strip()]
     if not addresses:
         raise InterfaceError("no address was given; pass one such as 'db1:4001,db2:4001'")
@@ -297,7 +312,8 @@ def _make_cluster(hosts: str, user: str, password: str, tls: bool | ssl.SSLConte
         context = _make_context(*files)
     authorization = _authorization(user, password)
     return Cluster([Node(host, port, None if scheme == "http" else context, authorization,
-                         node_timeout) for host, port, scheme in dict.fromkeys(parsed)])
+                         node_timeout) for host, port, scheme in dict.fromkeys(parsed)],
+                   prefers_first)
 
 
 def _authorization(user: str, password: str) -> bytes:

@@ -1,10 +1,12 @@
 """Connection, which behaves like that of the sqlite3 module, and run_transaction."""
 from __future__ import annotations
 
+import contextlib
 import json
 import operator
 import ssl
 import threading
+import time
 from collections.abc import Callable, Iterable
 from typing import Any, Literal, NoReturn, TypeVar, overload
 
@@ -16,6 +18,7 @@ from ._hrana import Result
 from ._http import NetworkError
 from ._identity import WrongCluster
 from ._limits import FUNCTION_ARG_QUERY, LIMITS, SQLITE_LIMIT_FUNCTION_ARG
+from ._session import READ_LEVELS, linearizable_reads, start_tracking
 from ._sql import Sql, Statement, parse
 from ._stream import Stream
 from ._values import bind, decode_row
@@ -51,13 +54,19 @@ class Connection:
                  key_file: File = None, timeout: float = TIMEOUT,
                  node_timeout: float = NODE_TIMEOUT, isolation_level: str | None = "",
                  detect_types: int = 0, check_same_thread: bool = True,
-                 cached_statements: int = 0, autocommit: int = LEGACY_TRANSACTION_CONTROL) -> None:
+                 cached_statements: int = 0, autocommit: int = LEGACY_TRANSACTION_CONTROL,
+                 read_level: str = "linearizable") -> None:
         check_seconds("timeout", timeout)
+        if read_level not in READ_LEVELS:
+            raise _errors.InterfaceError(
+                f"read_level must be 'linearizable' or 'session', not {read_level!r}")
+        if reads_in_session := read_level == "session":
+            start_tracking()
         cluster = find_cluster(hosts, user, password, tls, ca_file, cert_file, key_file,
-                               node_timeout)
+                               node_timeout, prefers_first=reads_in_session)
         self.row_factory: RowFactory = None
         self.text_factory: Callable[[bytes], Any] = str
-        self._stream = Stream(cluster, timeout)
+        self._stream = Stream(cluster, timeout, reads_in_session)
         self._lock = threading.RLock()
         self._thread = threading.get_ident() if check_same_thread else None
         self._native_thread = threading.get_native_id()
@@ -97,6 +106,10 @@ class Connection:
     @property
     def in_transaction(self) -> bool:
         return self._stream.in_transaction
+
+    @property
+    def read_level(self) -> str:
+        return "session" if self._stream.reads_in_session else "linearizable"
 
     @property
     def total_changes(self) -> int:
@@ -187,6 +200,13 @@ class Connection:
             self._prepare_statement()
             self._begin_implicitly()
             self._stream.take_writer()
+
+    def _abort(self) -> None:
+        """Follows a statement whose task was cancelled, and which may or may not have run."""
+        if self._stream.in_transaction:
+            self._stream.rollback()
+            self._stream.refuse_until_rollback(
+                "a statement was cancelled, which ended the transaction")
 
     def _ask_server(self, query: str) -> list[tuple[Any, ...]]:
         """Runs a query on a stream of its own, so that it is no part of the open transaction."""
@@ -373,10 +393,15 @@ def connect(hosts: Hosts, *, user: str | None = None, password: str | None = Non
             key_file: File = None, timeout: float = TIMEOUT, node_timeout: float = NODE_TIMEOUT,
             isolation_level: str | None = "", detect_types: int = 0, check_same_thread: bool = True,
             cached_statements: int = 0, factory: type[Connection] = Connection,
-            autocommit: int = LEGACY_TRANSACTION_CONTROL) -> Connection:
+            autocommit: int = LEGACY_TRANSACTION_CONTROL,
+            read_level: str = "linearizable") -> Connection:
     """Returns a connection to the cluster at `hosts`, such as "db1:4001,db2:4001,db3:4001"."""
-    # A factory that was written for release 0.3.0 may not take this option.
-    newer = {} if autocommit == LEGACY_TRANSACTION_CONTROL else {"autocommit": autocommit}
+    # A factory that was written for release 0.3.0 may not take these options.
+    newer: dict[str, Any] = {}
+    if autocommit != LEGACY_TRANSACTION_CONTROL:
+        newer["autocommit"] = autocommit
+    if read_level != "linearizable":
+        newer["read_level"] = read_level
     return factory(hosts, user=user, password=password, tls=tls, ca_file=ca_file,
                    cert_file=cert_file, key_file=key_file, timeout=timeout,
                    node_timeout=node_timeout, isolation_level=isolation_level,
@@ -389,19 +414,71 @@ def is_retryable(error: BaseException | None) -> bool:
     return isinstance(_errors.unwrap(error), _errors.RetryableError)
 
 
+class Attempts:
+    """The attempts to run one transaction. All but the first read linearizably."""
+
+    def __init__(self, timeout: float) -> None:
+        check_seconds("timeout", timeout)
+        self._backoff = Backoff(timeout)
+        self._failures = self._conflicts = 0
+
+    @property
+    def is_starving(self) -> bool:
+        return self._conflicts >= CONFLICTS_BEFORE_LOCKING
+
+    def reading(self) -> contextlib.AbstractContextManager[None]:
+        return linearizable_reads() if self._failures else contextlib.nullcontext()
+
+    def pause_after(self, error: BaseException) -> float | None:
+        """Returns the seconds to sleep before the next attempt, or None if there is none."""
+        self._failures += 1
+        self._conflicts += _errors.is_conflict(error)
+        return self._backoff.next_pause() if is_retryable(error) else None
+
+    def run(self, function: Callable[[], T], sleep: Callable[[float], object] | None = None) -> T:
+        while True:
+            try:
+                with self.reading():
+                    return function()
+            except Exception as error:
+                if (pause := self.pause_after(error)) is None:
+                    raise
+            (sleep or time.sleep)(pause)
+
+
 def retry(function: Callable[[], T], *, timeout: float = TIMEOUT) -> T:
     """Calls `function` again, with backoff, while it fails with a retryable error.
 
     The function must run one whole transaction, and roll it back if it fails.
     """
-    check_seconds("timeout", timeout)
-    backoff = Backoff(timeout)
-    while True:
-        try:
-            return function()
-        except Exception as error:
-            if not is_retryable(error) or not backoff.wait():
-                raise
+    return Attempts(timeout).run(function)
+
+
+class OwnTransactions:
+    """Between enter() and leave(), run_transaction() begins the transactions of a connection."""
+
+    def __init__(self, connection: Connection) -> None:
+        self._connection = connection
+        self._mode: int | None = None
+
+    def enter(self) -> None:
+        connection, mode = self._connection, self._connection.autocommit
+        if connection.in_transaction and not (mode is False and connection._stream.is_untouched):
+            raise _errors.ProgrammingError("run_transaction() cannot repeat a part of a "
+                                           "transaction; commit or roll back the open one first")
+        self._mode, connection._autocommit = mode, LEGACY_TRANSACTION_CONTROL
+        connection._stream.rollback()  # With autocommit=False, an empty transaction is open.
+
+    def begin_statement(self, immediate: bool, exclusive: bool) -> str:
+        asked = self._connection.isolation_level
+        if exclusive or asked == "EXCLUSIVE":
+            return "BEGIN EXCLUSIVE"
+        return "BEGIN IMMEDIATE" if immediate or asked == "IMMEDIATE" else "BEGIN"
+
+    def leave(self) -> None:
+        if self._mode is not None:
+            self._connection._autocommit = self._mode
+            self._connection._keep_transaction_open()
 
 
 def run_transaction(connection: ConnectionT, function: Callable[[ConnectionT], T], *,
@@ -415,28 +492,15 @@ def run_transaction(connection: ConnectionT, function: Callable[[ConnectionT], T
     The transaction is as strong as the options or the connection's isolation_level ask. After
     CONFLICTS_BEFORE_LOCKING conflicts it is EXCLUSIVE, so that other writers wait for it.
     """
-    mode = connection.autocommit
-    if connection.in_transaction and not (mode is False and connection._stream.is_untouched):
-        raise _errors.ProgrammingError("run_transaction() cannot repeat a part of a transaction; "
-                                       "commit or roll back the open one first")
-    asked = {connection.isolation_level, immediate and "IMMEDIATE", exclusive and "EXCLUSIVE"}
-    begin = next((f"BEGIN {kind}" for kind in ("EXCLUSIVE", "IMMEDIATE") if kind in asked), "BEGIN")
-    conflicts = 0
+    attempts = Attempts(connection._stream.timeout if timeout is None else timeout)
+    own = OwnTransactions(connection)
 
     def attempt() -> T:
-        nonlocal conflicts
-        try:
-            with connection:
-                is_starving = conflicts >= CONFLICTS_BEFORE_LOCKING
-                connection.execute("BEGIN EXCLUSIVE" if is_starving else begin)
-                return function(connection)
-        except Exception as error:
-            conflicts += _errors.is_conflict(error)
-            raise
-    connection._autocommit = LEGACY_TRANSACTION_CONTROL
+        with connection:
+            connection.execute(own.begin_statement(immediate, exclusive or attempts.is_starving))
+            return function(connection)
     try:
-        connection._stream.rollback()  # With autocommit=False, an empty transaction is open.
-        return retry(attempt, timeout=connection._stream.timeout if timeout is None else timeout)
+        own.enter()
+        return attempts.run(attempt)
     finally:
-        connection._autocommit = mode
-        connection._keep_transaction_open()
+        own.leave()

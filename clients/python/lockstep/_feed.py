@@ -12,6 +12,7 @@ from ._connection import Connection
 from ._errors import OperationalError, PositionLostError, ProgrammingError
 from ._http import Channel, NetworkError, Node, Response, is_network_error, split_lines
 from ._identity import WrongCluster
+from ._session import note_commit
 
 # A node sends a line at least every 10 s.
 _SILENCE_MAX = 15.0
@@ -68,6 +69,8 @@ def _follow(connection: Connection, position: Position | None, tables: Sequence[
                 position = commit.position
                 if count:
                     backoff = ClusterBackoff(cluster, timeout)
+                if commit.events:
+                    note_commit(position.cluster_id, position.since)
                 if commit.events or heartbeats:
                     yield commit
                 # A node that is cut off from the leader goes on reporting its old position.

@@ -6,6 +6,7 @@ import os
 from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
+from . import _session
 from ._cluster import Cluster, ClusterBackoff
 from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
@@ -99,15 +100,33 @@ class Call:
     """The attempts to run one list of statements, which share one time limit and one cluster."""
 
     def __init__(self, cluster: Cluster, backoff: ClusterBackoff, node: Node | None,
-                 cluster_id: str) -> None:
+                 cluster_id: str, reads_in_session: bool = False) -> None:
         self.node = node  # Gets the next attempt. None lets the cluster choose.
         self.cluster_id = cluster_id  # If it is empty, the first attempt sets it.
         self.backoff = backoff
         self.is_in_doubt = False  # The time is up for reads of which an attempt may have run.
         self._cluster = cluster
+        self._reads_in_session = reads_in_session
         self._tls_refusals: set[Node] = set()
 
-    def attempt(self, request: bytes, key: bytes = b"", may_be_slow: bool = True) -> Reply:
+    def _post(self, node: Node, request: bytes, cluster_id: str, key: bytes) -> Response:
+        """Only the first attempt reads at the session level, so every repeat is linearizable."""
+        ticket = _session.begin(cluster_id, self._reads_in_session)
+        self._reads_in_session = False
+        response, may_have_run = None, True
+        try:
+            response = node.post(b"/v3/pipeline", request, cluster_id, key, may_be_slow=True,
+                                 headers=ticket.headers)
+            return response
+        except NetworkError as error:
+            may_have_run = error.was_sent
+            raise
+        finally:
+            if may_have_run:
+                _session.end(ticket, cluster_id, response)
+
+    def attempt(self, request: bytes, key: bytes = b"", is_rollback: bool = False) -> Reply:
+        """A rollback is quick and shows nothing, so it needs neither patience nor a position."""
         cluster, identity = self._cluster, self._cluster.identity
         try:
             node = self.node = cluster.choose(self.node)
@@ -121,7 +140,8 @@ class Call:
             return Reply(REPLACED, f"cluster {self.cluster_id} was replaced by cluster {current}")
         is_silence, response = False, None
         try:
-            response = node.post(b"/v3/pipeline", request, current, key, may_be_slow=may_be_slow)
+            response = (node.post(b"/v3/pipeline", request, current, may_be_slow=False)
+                        if is_rollback else self._post(node, request, current, key))
             reply = _parse(node, response)
             if reply.code == "WRONG_CLUSTER":
                 reply.code = "UNAVAILABLE"

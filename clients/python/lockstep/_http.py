@@ -301,12 +301,12 @@ class Node:
         return self._exchange(self.format_get(path, headers), False)
 
     def post(self, path: bytes, body: bytes, cluster_id: str, key: bytes = b"", *,
-             may_be_slow: bool) -> Response:
+             may_be_slow: bool, headers: bytes = b"") -> Response:
         """With a `cluster_id`, a node of another cluster runs nothing."""
         return self._exchange(
-            b"POST %b HTTP/1.1\r\n%b%b%bContent-Type: application/json\r\nContent-Length: %d\r\n"
-            b"\r\n%b" % (
-                path, self._headers,
+            b"POST %b HTTP/1.1\r\n%b%b%b%bContent-Type: application/json\r\n"
+            b"Content-Length: %d\r\n\r\n%b" % (
+                path, self._headers, headers,
                 b"X-Lockstep-Cluster-Id: %b\r\n" % cluster_id.encode() if cluster_id else b"",
                 key and b"Idempotency-Key: %b\r\n" % key, len(body), body), may_be_slow)
 

@@ -35,8 +35,9 @@ class _Mismatch(Exception):
 class Stream:
     """Is used by one thread at a time."""
 
-    def __init__(self, cluster: Cluster, timeout: float) -> None:
+    def __init__(self, cluster: Cluster, timeout: float, reads_in_session: bool = False) -> None:
         self.cluster, self.timeout = cluster, timeout
+        self.reads_in_session = reads_in_session
         self.first_contact_timeout: float | None = None  # See ClusterBackoff.
         self.counters = Counters()
         self.observers: list[Callable[[Sql], None]] = []  # Each sees a statement before it is sent.
@@ -155,7 +156,7 @@ class Stream:
         if self._record and (ends_snapshot or self._record.is_stale or (
                 commits and self._record.has_only_locked) or not is_recordable(head)):
             self._record = None
-        call = Call(self.cluster, self.new_backoff(), None, self._cluster_id)
+        call = Call(self.cluster, self.new_backoff(), None, self._cluster_id, self.reads_in_session)
         try:
             reply = self._run(call, statements, commits, only_reads, results)
         except Error as error:
@@ -375,7 +376,7 @@ class Stream:
         try:
             request = format_request(self._baton, [_ROLLBACK], closes)
             call = Call(self.cluster, self.new_backoff(), self._owner, self._cluster_id)
-            reply = call.attempt(request, may_be_slow=False)
+            reply = call.attempt(request, is_rollback=True)
         finally:
             if reply.baton and not reply.in_transaction and reply.code not in TRANSIENT_CODES:
                 self._baton, self._is_open = reply.baton, False

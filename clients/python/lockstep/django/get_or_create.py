@@ -39,7 +39,7 @@ def _repeating(method: Callable[..., Any]) -> Callable[..., Any]:
                     and connection.get_autocommit() and not hasattr(error, "is_after_commit")):
                 raise
         connection.begin_next_exclusively()
-        with transaction.atomic(connection.alias):
+        with lockstep.linearizable_reads(), transaction.atomic(connection.alias):
             return method(self, *args, **kwargs)
 
     return wrapper

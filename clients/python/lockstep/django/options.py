@@ -7,7 +7,7 @@ from django.core.exceptions import ImproperlyConfigured
 Settings = dict[str, Any]
 
 TLS_OPTIONS = ("tls", "ca_file", "cert_file", "key_file")
-CONNECT_OPTIONS = (*TLS_OPTIONS, "timeout", "node_timeout")
+CONNECT_OPTIONS = (*TLS_OPTIONS, "timeout", "node_timeout", "read_level")
 SQLITE_OPTIONS = ("init_command", "transaction_mode")
 # These configure Python's sqlite3 module, and may be left over from a file.
 IGNORED_OPTIONS = ("cached_statements", "check_same_thread", "isolation_level", "uri")

@@ -2,15 +2,15 @@
 from __future__ import annotations
 
 import functools
+import time
 from collections.abc import Callable
 from typing import Any, TypeVar, cast, overload
 
 from django.db import DEFAULT_DB_ALIAS, OperationalError, transaction
 
 from .. import RetryableError
-from .._cluster import TIMEOUT, Backoff
-from .._connection import CONFLICTS_BEFORE_LOCKING
-from .._errors import is_conflict
+from .._cluster import TIMEOUT
+from .._connection import Attempts
 from .keys import SavedInstances
 
 Function = TypeVar("Function", bound=Callable[..., Any])
@@ -52,22 +52,23 @@ def _retrying(function: Function, using: str | None, timeout: float, exclusive: 
         if not transaction.get_autocommit(using):
             with transaction.atomic(using):
                 return function(*args, **kwargs)
-        backoff, conflicts = Backoff(timeout), 0
+        attempts = Attempts(max(timeout, 0))
         connection = transaction.get_connection(using)
         can_lock = hasattr(connection, "begin_next_exclusively")
         while True:
-            if can_lock and (exclusive or conflicts >= CONFLICTS_BEFORE_LOCKING):
+            if can_lock and (exclusive or attempts.is_starving):
                 connection.begin_next_exclusively()
             attempt = _Attempt(using)
             try:
-                return attempt.run(functools.partial(function, *args, **kwargs))
+                with attempts.reading():
+                    return attempt.run(functools.partial(function, *args, **kwargs))
             except Exception:
                 if attempt.loss is None:
                     raise
                 attempt.saved.restore()
-                conflicts += is_conflict(attempt.loss)
-                if not backoff.wait():
+                if (pause := attempts.pause_after(attempt.loss)) is None:
                     raise
+            time.sleep(pause)
 
     return cast(Function, wrapper)
 

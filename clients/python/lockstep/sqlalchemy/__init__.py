@@ -9,3 +9,4 @@ __all__ = ["LockstepDialect", "run_transaction"]
 # An installed package has entry points for these names. A copied one is found once it is imported.
 registry.register("lockstep", __name__, "LockstepDialect")
 registry.register("sqlite.lockstep", __name__, "LockstepDialect")
+registry.register("lockstep.aio", f"{__name__}.aio", "AsyncLockstepDialect")

@@ -9,8 +9,8 @@ from sqlalchemy.engine import Connection
 from sqlalchemy.orm import Session, scoped_session
 
 from .._cluster import TIMEOUT
-from .._connection import CONFLICTS_BEFORE_LOCKING, is_retryable, retry
-from .._errors import ProgrammingError, is_conflict
+from .._connection import Attempts, is_retryable
+from .._errors import ProgrammingError
 from ._dialect import LockstepDialect
 from ._objects import StoredObjects, listening
 
@@ -27,24 +27,27 @@ def run_transaction(target: Any, function: Callable[[Any], T], *, timeout: float
     attempt inserted lose their keys. With `exclusive`, or after six conflicts, the transaction
     begins with BEGIN EXCLUSIVE.
     """
+    return run_attempts(target, function, timeout, exclusive)
+
+
+def run_attempts(target: Any, function: Callable[[Any], T], timeout: float, exclusive: bool,
+                 sleep: Callable[[float], object] | None = None) -> T:
     if isinstance(target, scoped_session):
         target = target()
     if isinstance(target, (Session, Connection)) and target.in_transaction():
         raise ProgrammingError("run_transaction() cannot repeat a part of a transaction; "
                                "commit or roll back the open one first")
-    conflicts = 0
+    attempts = Attempts(timeout)
 
     def run_once() -> T:
-        nonlocal conflicts
-        attempt = _Attempt(exclusive or conflicts >= CONFLICTS_BEFORE_LOCKING)
+        attempt = _Attempt(exclusive or attempts.is_starving)
         try:
             return attempt.run(target, function)
         except Exception as error:
-            conflicts += is_conflict(error)
             if is_retryable(error) and attempt.is_atomic:
                 attempt.objects.restore()
             raise
-    return retry(run_once, timeout=timeout)
+    return attempts.run(run_once, sleep)
 
 
 class _Attempt:

@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from sqlalchemy.exc import ArgumentError
 from sqlalchemy.util import asbool
 
+from .._session import READ_LEVELS
 from ._connection import ListenedConnection
 
 LEVELS = ("AUTOCOMMIT", "READ COMMITTED", "READ UNCOMMITTED", "SERIALIZABLE")
@@ -28,10 +29,16 @@ def _isolation_level(text: str) -> str:
     return level
 
 
+def _read_level(text: str) -> str:
+    if text not in READ_LEVELS:
+        raise ValueError(text)
+    return text
+
+
 _OPTIONS: dict[str, Callable[[str], object]] = {
     "tls": asbool, "ca_file": str, "cert_file": str, "key_file": str, "timeout": float,
     "node_timeout": float, "isolation_level": _isolation_level, "foreign_keys": asbool,
-    "detect_types": int, "check_same_thread": asbool}
+    "detect_types": int, "check_same_thread": asbool, "read_level": _read_level}
 
 
 def _with_port(host: str, port: int | None) -> str:

@@ -1,0 +1,161 @@
+"""The dialect for create_async_engine(), for URLs such as lockstep+aio://db1,db2,db3/.
+
+It is the blocking dialect, whose calls run on a thread of their connection. A cancellation has the
+effects that lockstep.aio describes, and SQLAlchemy then discards the connection.
+"""
+from __future__ import annotations
+
+import asyncio
+import functools
+import sys
+from collections.abc import Awaitable, Callable
+from typing import Any, TypeVar
+
+from sqlalchemy.dialects.sqlite.base import SQLiteExecutionContext
+from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession, async_scoped_session
+from sqlalchemy.pool import AsyncAdaptedQueuePool
+from sqlalchemy.util import await_only, greenlet_spawn
+
+from .._cluster import TIMEOUT
+from .._cursor import Cursor
+from .._worker import Worker
+from ._connection import ListenedConnection
+from ._dialect import LockstepDialect, _unwrap
+from ._retry import run_attempts
+
+__all__ = ["AsyncLockstepDialect", "run_transaction"]
+
+T = TypeVar("T")
+
+
+def _on_thread(method: Callable[..., Any], connection_of: Callable[..., Any],
+               must_run: bool = False, cleans_up: bool = False) -> Any:
+    """Wraps a blocking method. `connection_of` gets its first two arguments.
+
+    A cancelled task does not wait for a method that `cleans_up`, which is queued behind its call.
+    """
+    @functools.wraps(method)
+    def wrapper(*arguments: Any, **options: Any) -> Any:
+        connection = connection_of(*arguments[:2])
+        worker = connection._worker
+        if worker is None or worker.is_current:
+            return method(*arguments, **options)
+        call = functools.partial(method, *arguments, **options)
+        if cleans_up and isinstance(sys.exc_info()[1], asyncio.CancelledError):
+            return worker.post(call)
+        return await_only(worker.call(call, None if must_run or cleans_up else connection._abort))
+    return wrapper
+
+
+def _itself(connection: Any, _: object = None) -> Any:
+    return connection
+
+
+def _of_cursor(cursor: Cursor, _: object = None) -> Any:
+    return cursor.connection
+
+
+def _of_given_cursor(_: object, cursor: Cursor) -> Any:
+    return cursor.connection
+
+
+def _with_pooled(method: Callable[..., Any], **options: bool) -> Any:
+    """Wraps a method of the dialect. The pool may empty its wrapper before the thread runs it."""
+    on_thread = _on_thread(method, lambda _, connection: connection, **options)
+    return lambda dialect, pooled, *rest: on_thread(dialect, _unwrap(pooled)[0], *rest)
+
+
+class _Cursor(Cursor):
+    execute = _on_thread(Cursor.execute, _of_cursor)
+    executemany = _on_thread(Cursor.executemany, _of_cursor)
+    executescript = _on_thread(Cursor.executescript, _of_cursor)
+
+    async def _async_soft_close(self) -> None:
+        """SQLAlchemy 2.0 calls this to free a cursor on the server, where there is none."""
+
+
+class _Connection(ListenedConnection):
+    """Listeners and raw_connection() call these methods without the dialect."""
+
+    _worker: Worker | None = None
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        super().__init__(*arguments, **options | {"check_same_thread": False})
+        self._worker = Worker(functools.partial(self._stream.rollback, closes=True))
+
+    def cursor(self, factory: Any = _Cursor) -> Any:
+        return super().cursor(factory)
+
+    commit = _on_thread(ListenedConnection.commit, _itself, must_run=True)
+    rollback = _on_thread(ListenedConnection.rollback, _itself, cleans_up=True)
+    _set_autocommit = _on_thread(ListenedConnection._set_autocommit, _itself, cleans_up=True)
+    _ask_server = _on_thread(ListenedConnection._ask_server, _itself)
+    total_changes = property(_on_thread(
+        getattr(ListenedConnection.total_changes, "fget"), _itself))
+    cluster_id = property(_on_thread(getattr(ListenedConnection.cluster_id, "fget"), _itself))
+
+    def close(self) -> None:
+        if self._worker and not self._worker.is_stopped:
+            try:
+                await_only(self._worker.close())
+            finally:
+                self.terminate()  # There may be no event loop to wait in.
+
+    def terminate(self) -> None:
+        if self._worker:
+            self._worker.stop()
+
+    __del__ = terminate
+
+
+class _ExecutionContext(SQLiteExecutionContext):
+    def create_server_side_cursor(self) -> Any:
+        """stream() needs this. Every cursor decodes its rows only as they are fetched."""
+        return self.create_default_cursor()
+
+
+class AsyncLockstepDialect(LockstepDialect):
+    is_async = True
+    has_terminate = True
+    supports_server_side_cursors = True
+    supports_statement_cache = True
+    execution_ctx_cls = _ExecutionContext
+    import_dbapi = LockstepDialect.import_dbapi  # SQLAlchemy 2.0 does not look in base classes.
+
+    @classmethod
+    def get_pool_class(cls, url: Any) -> Any:
+        return AsyncAdaptedQueuePool
+
+    def create_connect_args(self, url: Any) -> tuple[list[Any], dict[str, Any]]:
+        arguments, options = super().create_connect_args(url)
+        return arguments, options | {"factory": _Connection}
+
+    def do_terminate(self, pooled: Any) -> None:
+        getattr(pooled, "dbapi_connection", pooled).terminate()
+
+    # Each of these runs whole on the thread, so a cancellation cannot separate its steps.
+    do_begin = _with_pooled(LockstepDialect.do_begin)
+    begin_serializable = _with_pooled(LockstepDialect.begin_serializable)
+    do_commit = _with_pooled(LockstepDialect.do_commit, must_run=True)
+    do_rollback = _with_pooled(LockstepDialect.do_rollback, cleans_up=True)
+    do_execute = _on_thread(LockstepDialect.do_execute, _of_given_cursor)
+    do_executemany = _on_thread(LockstepDialect.do_executemany, _of_given_cursor)
+
+
+async def run_transaction(target: Any, function: Callable[[Any], Awaitable[T]], *,
+                          timeout: float = TIMEOUT, exclusive: bool = False) -> T:
+    """Is lockstep.sqlalchemy.run_transaction() for an `async def` function.
+
+    `target` is an AsyncSession, or a maker or registry of them, and `function` then gets an
+    AsyncSession. With an AsyncEngine or an AsyncConnection, it gets an AsyncConnection.
+    """
+    if isinstance(target, async_scoped_session):
+        target = target()
+    if not isinstance(target, (AsyncSession, AsyncConnection)):
+        async with target.connect() if isinstance(target, AsyncEngine) else target() as opened:
+            return await run_transaction(opened, function, timeout=timeout, exclusive=exclusive)
+    blocking = target.sync_session if isinstance(target, AsyncSession) else target.sync_connection
+    result: T = await greenlet_spawn(
+        run_attempts, blocking, lambda _: await_only(function(target)), timeout, exclusive,
+        lambda pause: await_only(asyncio.sleep(pause)))
+    return result
