@@ -83,7 +83,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
     {"leader without quorum did not step down", Topic::contact,
      "CheckQuorum: a leader steps down when it stops hearing from a majority."},
     {"read without quorum confirmation", Topic::reads,
-     "ReadIndex: a linearizable read waits until a quorum has confirmed the leader after it began."},
+     "ReadIndex: a linearizable read waits until a quorum has confirmed the leader after it "
+     "began."},
     {"read behind the commit index", Topic::reads,
      "A linearizable read sees every entry that was committed before it began."},
     {"node cannot start after power loss", Topic::storage,
