@@ -142,6 +142,7 @@ inline constexpr auto kRules = std::to_array<std::string_view>({
     "not strictly serializable",
     "history contradicts the committed log",
     "read served by a stale node",
+    "session read misses what its client saw",
     "idempotency key conflict mishandled",
     "acknowledged increments lost",
     "increments applied twice",

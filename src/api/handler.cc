@@ -298,6 +298,13 @@ Result<std::string> key_of(const Request& request) {
 }
 
 // "Abandoned" promises nothing: the request may have been on its way already.
+Responder& Responder::operator=(Responder&& other) noexcept {
+  CHECK(!sink_);
+  sink_ = std::exchange(other.sink_, nullptr);
+  outlet_ = std::move(other.outlet_);
+  return *this;
+}
+
 void Responder::abandon() {
   Response response = text_response(503, "request abandoned; it may or may not take effect");
   response.is_broken = true;

@@ -74,6 +74,16 @@ api::Request hrana_write(const Context&) {
   return hrana_request(kWrite);
 }
 
+api::Request keyed_hrana_write(const Context& context) {
+  return hrana_request(kWrite, {{"idempotency-key", context.key}});
+}
+
+api::Request session_read(const Context& context) {
+  return hrana_request(kRead, {{"x-lockstep-read-level", "session"},
+                               {"x-lockstep-position",
+                                to_string(context.cluster) + "." + to_string(context.written)}});
+}
+
 constexpr auto kRows = std::to_array<Row>({
     {"linearizable_read", {1, 1, 2}, linearizable_read},
     {"linearizable_read_among_8", {1, 1, 2}, linearizable_read, Before::nothing, 8},
@@ -83,6 +93,10 @@ constexpr auto kRows = std::to_array<Row>({
     {"min_index_read_after_a_write", {0, 1, 1}, min_index_read, Before::write_at_leader},
     {"write", {1, 2, 2}, plain_write},
     {"hrana_write", {1, 2, 2}, hrana_write},
+    {"keyed_hrana_write", {1, 2, 2}, keyed_hrana_write},
+    {"keyed_hrana_write_among_8", {1, 2, 2}, keyed_hrana_write, Before::nothing, 8},
+    {"session_read_after_own_write", {0, 0, 0}, session_read, Before::own_write},
+    {"session_read_after_a_write", {0, 1, 1}, session_read, Before::write_at_leader},
 });
 
 class RoundTrips : public MemberDrama, public testing::WithParamInterface<Row> {

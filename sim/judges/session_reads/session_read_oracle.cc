@@ -10,7 +10,7 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr Rule kSessionReadRule{"read served by a stale node"};
+constexpr Rule kSessionReadRule{"session read misses what its client saw"};
 constexpr Rule kCurrentReadRule{"not linearizable"};
 constexpr Rule kListOrderRule{"not strictly serializable"};
 

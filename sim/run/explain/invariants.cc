@@ -190,6 +190,8 @@ constexpr auto kInvariants = std::to_array<Invariant>({
      "An acknowledged write is committed once and a failed one never; reads see committed states."},
     {"read served by a stale node", Topic::contact,
      "A node serves a read only if it meets the read's level, freshness and min_index."},
+    {"session read misses what its client saw", Topic::reads,
+     "A session read sees at least all that its client has written or read."},
     {"idempotency key conflict mishandled", Topic::requests,
      "An idempotency key is accepted again only with the request that first used it."},
     {"acknowledged increments lost", Topic::requests, "Every acknowledged increment is applied."},

@@ -108,15 +108,12 @@ void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipel
 // that the request had no effect.
 void doubt_errors(Exchange& exchange, std::string cause) {
   std::shared_ptr<Outlet> outlet = exchange.responder.outlet();
-  Responder doubting(
+  exchange.responder = Responder(
       [inner = std::move(exchange.responder),
        cause = std::move(cause)](Response&& response) mutable {
         inner.answer(unknown_unless_settled(std::move(response), cause));
       },
       std::move(outlet));
-  // A Responder has no assignment.
-  std::destroy_at(&exchange.responder);
-  std::construct_at(&exchange.responder, std::move(doubting));
 }
 
 void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipeline, Baton baton,

@@ -27,10 +27,18 @@ class BodyRest {
 };
 
 // The headers of a request that mean something here. Others need not be passed on.
-inline constexpr std::string_view kHeededHeaders[] = {
-    "accept",        "authorization",         "content-type",    "idempotency-key",
-    "last-event-id", "x-lockstep-cluster-id", "x-lockstep-node", "x-lockstep-options",
-    "x-namespace",   "x-request-id"};
+inline constexpr std::string_view kHeededHeaders[] = {"accept",
+                                                      "authorization",
+                                                      "content-type",
+                                                      "idempotency-key",
+                                                      "last-event-id",
+                                                      "x-lockstep-cluster-id",
+                                                      "x-lockstep-node",
+                                                      "x-lockstep-options",
+                                                      "x-lockstep-position",
+                                                      "x-lockstep-read-level",
+                                                      "x-namespace",
+                                                      "x-request-id"};
 
 struct Request {
   std::string method;  // "GET", "POST", ...
@@ -85,7 +93,8 @@ class Responder {
       : sink_(std::move(sink)), outlet_(std::move(outlet)) {}
   Responder(Responder&& other) noexcept
       : sink_(std::exchange(other.sink_, nullptr)), outlet_(std::move(other.outlet_)) {}
-  Responder& operator=(Responder&&) = delete;
+  // Precondition: this one has answered or was moved from.
+  Responder& operator=(Responder&& other) noexcept;
   ~Responder() {
     if (sink_) abandon();
   }

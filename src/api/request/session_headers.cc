@@ -67,7 +67,7 @@ class PositionOutlet final : public Outlet {
 void report_position(Exchange& exchange, PositionWriter writer) {
   std::shared_ptr<Outlet> outlet = exchange.responder.outlet();
   if (outlet != nullptr) outlet = std::make_shared<PositionOutlet>(std::move(outlet), writer);
-  Responder reporting(
+  exchange.responder = Responder(
       [inner = std::move(exchange.responder),
        writer = std::move(writer)](Response&& response) mutable {
         // An abandoned request may still commit.
@@ -75,9 +75,6 @@ void report_position(Exchange& exchange, PositionWriter writer) {
         inner.answer(std::move(response));
       },
       std::move(outlet));
-  // A Responder has no assignment.
-  std::destroy_at(&exchange.responder);
-  std::construct_at(&exchange.responder, std::move(reporting));
 }
 
 }  // namespace

@@ -90,9 +90,6 @@ class RequestParser final : public http::basic_parser<true> {
     for (const std::string_view heeded : api::kHeededHeaders)
       if (name.size() == heeded.size() && iequals(name, heeded))
         request.headers.emplace_back(heeded, std_view(value));
-    for (const std::string_view heeded : {"x-lockstep-read-level", "x-lockstep-position"})
-      if (name.size() == heeded.size() && iequals(name, heeded))
-        request.headers.emplace_back(heeded, std_view(value));
     if (request.headers.size() > kHeededMax) error = http::error::header_limit;
     if (field == http::field::host) {
       ++hosts_;

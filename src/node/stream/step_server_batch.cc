@@ -88,7 +88,10 @@ void StepServer::join_batch(Step&& step, Terms&& terms, StepFn&& done) {
   }
   auto ended = [this, batched](Result<Answer> answer) {
     // Success comes when the entry is applied, which is a later task. An error may come at once.
-    if (answer) return batched->done(std::move(batched->reply()));
+    if (answer) {
+      batched->reply().is_confirmed = true;
+      return batched->done(std::move(batched->reply()));
+    }
     env_.turns.post(life_.guard(
         [this, batched, error = std::move(answer).error()] { on_batch_failed(*batched, error); }));
   };
