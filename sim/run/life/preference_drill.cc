@@ -196,9 +196,12 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   }
 
   bool outlast_write() {
+    const Duration span = kPreferenceLongWork - kPreferredAfter + seconds(2);
+    // A shorter -write-timeout would end the write before any transfer could.
+    const Duration limit = swarm_.node.write_timeout;
+    if (limit > Duration::zero() && limit < 2 * span) return recover_from_fault();
     if (!prefer({target_})) return false;
     world_.run_for(kPreferredAfter - seconds(2));
-    const Duration span = kPreferenceLongWork - kPreferredAfter + seconds(2);
     world_.machine(leader()).stall(env::LaneKind::execute, span);
     keep_writing(leader());
     return expect_no_transfer("preferred leader cost a request", span - milliseconds(100),
