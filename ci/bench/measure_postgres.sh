@@ -30,7 +30,7 @@ start_contenders() {
     [[ -z ${pid_of[${system}1]:-} ]] || continue
     case $system in
       postgres)
-        start_postgres
+        start_postgres 0
         figure postgres "$("$postgres_bin/postgres" --version)"
         ;;
       previous*) start_lockstep "$system" "$previous" ;;

@@ -32,7 +32,7 @@ serve_postgres() {
 
 postgres_failed() { die "$1: $(tail -n 5 "$work/postgres.log")"; }
 
-# start_postgres [ROUND_TRIP_MS]: sets `postgres_url`, and exports the password for it. With an argument, the standbys
+# start_postgres ROUND_TRIP_MS: sets `postgres_url`, and exports the password for it. Unless that is 0, the standbys
 # reach the primary through a relay of measure_distance.sh.
 start_postgres() {
   local standby replication_url
@@ -48,7 +48,7 @@ start_postgres() {
   postgres_url="postgres://postgres@127.0.0.1:${http[postgres1]}/postgres?sslmode=disable"
   wait_for 60 postgres_says 'SELECT 1' 1 || postgres_failed "PostgreSQL did not start"
   replication_url=$postgres_url
-  if (($# > 0)); then
+  if [[ $1 != 0 ]]; then
     start_relay postgres1 "${http[postgres1]}" "$1"
     replication_url=${postgres_url/:${http[postgres1]}\//:${relay[postgres1]}/}
   fi

@@ -2,6 +2,7 @@
 
 No constraint refuses a second copy, so a commit that takes effect twice shows.
 """
+# mypy: disable-error-code="import"
 import asyncio
 import os
 

@@ -119,7 +119,8 @@ class Connection:
 
 async def connect(hosts: Hosts, **options: Any) -> Connection:
     """Takes the options of lockstep.connect(). It sends no request, and cannot be cancelled."""
-    return Connection(_connection.connect(hosts, **options | {"check_same_thread": False}))
+    options["check_same_thread"] = False
+    return Connection(_connection.connect(hosts, **options))
 
 
 async def run_transaction(connection: Connection, function: Callable[[Connection], Awaitable[T]], *,

@@ -80,7 +80,8 @@ class _Connection(ListenedConnection):
     _worker: Worker | None = None
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
-        super().__init__(*arguments, **options | {"check_same_thread": False})
+        options["check_same_thread"] = False
+        super().__init__(*arguments, **options)
         self._worker = Worker(functools.partial(self._stream.rollback, closes=True))
 
     def cursor(self, factory: Any = _Cursor) -> Any:
@@ -90,9 +91,9 @@ class _Connection(ListenedConnection):
     rollback = _on_thread(ListenedConnection.rollback, _itself, cleans_up=True)
     _set_autocommit = _on_thread(ListenedConnection._set_autocommit, _itself, cleans_up=True)
     _ask_server = _on_thread(ListenedConnection._ask_server, _itself)
-    total_changes = property(_on_thread(
+    total_changes: Any = property(_on_thread(
         getattr(ListenedConnection.total_changes, "fget"), _itself))
-    cluster_id = property(_on_thread(getattr(ListenedConnection.cluster_id, "fget"), _itself))
+    cluster_id: Any = property(_on_thread(getattr(ListenedConnection.cluster_id, "fget"), _itself))
 
     def close(self) -> None:
         if self._worker and not self._worker.is_stopped:
