@@ -1,7 +1,7 @@
 // Follows the change feed, and resumes it on any node without a gap or a duplicate.
 import { Backoff } from "./backoff.js";
 import { LockstepError } from "./errors.js";
-import { NetworkError, answerOf } from "./node.js";
+import { NetworkError, answerOf, readBody, readText } from "./node.js";
 import type { Node } from "./node.js";
 import { checkMilliseconds, checkOptions, invalid } from "./options.js";
 import type { Settings } from "./options.js";
@@ -167,11 +167,11 @@ class Feed {
       // This connection may lead to another node than the one that was asked for its role.
       if (clusterId && clusterId !== this.router.identity.id) throw unavailable(`${node.url} is in another cluster`);
       if (response.status !== 200 || !response.body) {
-        throw refused(node, response.status, await receive(response.text()));
+        throw refused(node, response.status, await receive(readText(response, controller.signal)));
       }
-      const reader = response.body.getReader();
+      const pieces = readBody(response, controller.signal);
       let events: ChangeEvent[] = [];
-      for await (const text of splitLines(() => receive(reader.read()))) {
+      for await (const text of splitLines(() => receive(pieces.next()))) {
         const line = parseLine(node, text);
         if (line.error !== undefined) throw refused(node, line.status, line.error);
         for (const event of line.events) events.push(event);
@@ -187,11 +187,10 @@ class Feed {
 }
 
 /** A last line without a newline was cut off, and is dropped. */
-async function* splitLines(read: () => Promise<{ value?: Uint8Array }>): AsyncGenerator<string, void, undefined> {
-  const decoder = new TextDecoder();
+async function* splitLines(read: () => Promise<IteratorResult<string, void>>): AsyncGenerator<string, void, undefined> {
   let rest = "";
-  for (let { value } = await read(); value; { value } = await read()) {
-    const lines = decoder.decode(value, { stream: true }).split("\n");
+  for (let piece = await read(); !piece.done; piece = await read()) {
+    const lines = piece.value.split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
     yield* lines;

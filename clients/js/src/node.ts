@@ -40,6 +40,30 @@ export function answerOf({ status, headers }: Response, body: string): Answer {
   return { status, headers, body, clusterId, isAlone: headers.get("x-lockstep-alone") === "true" };
 }
 
+/**
+ * Yields the body of a response, or throws once `signal` is aborted. After a garbage collection, the `fetch` of
+ * Node.js 18 ignores its signal while the body arrives, so this closes the connection itself.
+ */
+export async function* readBody({ body }: Response, signal: AbortSignal): AsyncGenerator<string, void, undefined> {
+  if (!body) return;
+  const reader = body.getReader();
+  const decoder = new TextDecoder();
+  signal.addEventListener("abort", () => void reader.cancel().catch(() => undefined));
+  while (!signal.aborted) {
+    const { done, value } = await reader.read();
+    if (signal.aborted) break;
+    yield decoder.decode(value, { stream: !done });
+    if (done) return;
+  }
+  throw signal.reason;
+}
+
+export async function readText(response: Response, signal: AbortSignal): Promise<string> {
+  let text = "";
+  for await (const piece of readBody(response, signal)) text += piece;
+  return text;
+}
+
 export interface Outgoing {
   path: string;
   headers?: Record<string, string>;
@@ -95,7 +119,7 @@ export class Node {
       this.hasResponded = true;
       const token = response.headers.get("x-lockstep-node");
       if (token && this.tokens.size < TOKENS_MAX) this.tokens.add(token);
-      return answerOf(response, await response.text());
+      return answerOf(response, await readText(response, controller.signal));
     } catch (error) {
       throw signal?.aborted ? signal.reason : new NetworkError(this, error, controller.signal.aborted);
     } finally {

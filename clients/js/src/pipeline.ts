@@ -88,7 +88,7 @@ export function analyse({ requests }: PipelineBody, before: StreamState): Analys
   let { inTransaction } = before;
   let mayCommit = false;
   let mayCommitPartly = false;
-  let onlyAbandons = requests[requests.length - 1]?.type === "close";
+  let onlyAbandons = closes(requests);
   // A text that the client has not seen may hold anything.
   const kindsOf = (text?: Text): readonly Kind[] =>
     typeof text?.sql === "string" ? kindsIn(text.sql) : stored.get(text?.sql_id) ?? ["commit"];
@@ -144,4 +144,15 @@ export function abandonedResponse({ requests }: PipelineBody): string {
   const results = requests
     .map(({ type }) => ({ type: "ok", response: type === "execute" ? { type, result } : { type } }));
   return JSON.stringify({ baton: null, base_url: null, results });
+}
+
+/** Returns a response in which every statement fails, and which has `baton` unless the request closes its stream. */
+export function failedResponse({ requests }: PipelineBody, error: Failure, baton: string): string {
+  const results = requests.map(({ type = "" }) =>
+    ["store_sql", "close_sql", "close"].includes(type) ? { type: "ok", response: { type } } : { type: "error", error });
+  return JSON.stringify({ baton: closes(requests) ? null : baton, base_url: null, results });
+}
+
+function closes(requests: readonly Operation[]): boolean {
+  return requests[requests.length - 1]?.type === "close";
 }

@@ -2,13 +2,18 @@
 // failures as errors of the protocol, so that they reach the application with a code.
 import { Call, refusal } from "./call.js";
 import type { Reply, Stream } from "./call.js";
-import { NEW_STREAM, analyse } from "./pipeline.js";
-import type { PipelineBody } from "./pipeline.js";
+import { NEW_STREAM, abandonedResponse, analyse, failedResponse } from "./pipeline.js";
+import type { Failure, PipelineBody } from "./pipeline.js";
 import type { Router } from "./router.js";
 import type { Session } from "./session.js";
 
 // Beyond this, the oldest stream is forgotten. It still works, but its requests all count as possible commits.
 const STREAMS_MAX = 10_000;
+// This baton stands for a stream that has expired. Its requests go to no node.
+const EXPIRED_BATON = "expired";
+const EXPIRED = {
+  code: "STREAM_EXPIRED", message: "the stream has expired, and its transaction has no effect; run it again",
+};
 const PATHS = ["/v2/pipeline", "/v3/pipeline"];
 const REFUSED_HEADERS = {
   "authorization": "pass user and password to the Cluster, and no authToken to createClient",
@@ -27,7 +32,7 @@ export class Transport {
     return new Response(body, { status, headers: { "content-type": "application/json" } });
   }
 
-  private async send(request: Request): Promise<Reply> {
+  private async send(request: Request): Promise<Pick<Reply, "status" | "body">> {
     const path = new URL(request.url).pathname;
     if (request.method !== "POST" || !PATHS.includes(path)) {
       return refusal(404, "INVALID_REQUEST", `this fetch serves only POST ${PATHS.join(" and ")}, not ` +
@@ -45,10 +50,14 @@ export class Transport {
     } catch (error) {
       return refusal(400, "INVALID_REQUEST", `the body is not a Hrana pipeline in JSON: ${error}`);
     }
+    if (body.baton === EXPIRED_BATON) {
+      return analysis.onlyAbandons ? { status: 200, body: abandonedResponse(body) } : expired(body, EXPIRED);
+    }
     this.streams.delete(body.baton);
     const pipeline = { path, text, body, analysis, stream, signal: request.signal };
     const call = new Call(this.router, this.session, this.timeoutMs, pipeline);
     const reply = await call.run();
+    if (reply.status !== 200 && reply.failure.code === EXPIRED.code) return expired(body, reply.failure);
     if (reply.baton) {
       const { stored, inTransaction } = analysis.after;
       // A failed statement may have been the BEGIN, or may have rolled the transaction back.
@@ -63,4 +72,12 @@ export class Transport {
     if (this.streams.size >= STREAMS_MAX) this.streams.delete(this.streams.keys().next().value);
     this.streams.set(baton, stream);
   }
+}
+
+/**
+ * Reports the loss of a stream inside status 200. After any other status, libSQL's client fails later statements with
+ * TRANSACTION_CLOSED, which is not retryable, and Drizzle's ROLLBACK TO would replace the first error with that one.
+ */
+function expired(body: PipelineBody, failure: Failure): Pick<Reply, "status" | "body"> {
+  return { status: 200, body: failedResponse(body, failure, EXPIRED_BATON) };
 }

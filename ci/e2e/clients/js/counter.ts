@@ -51,4 +51,8 @@ async function main(): Promise<void> {
   expect("the feed", fed, await client.execute("SELECT step FROM log ORDER BY rowid"));
 }
 
-void main();
+// The simulator shows only the last lines of the output, so the message must follow the stack.
+main().catch((error: Error) => {
+  console.error(`${error.stack}\n${error.message}`);
+  process.exit(1);
+});

@@ -64,8 +64,10 @@ const commands = {
     feed = cluster.changes({ ...options, signal: feedControl.signal });
   },
   next: async () => (await feed.next()).value,
+  /** A garbage collection makes the `fetch` of Node.js 18 ignore its signal. */
   abortWhileWaiting() {
-    setTimeout(() => feedControl.abort(new Error("enough")), 50);
+    for (const delayMs of [20, 60]) setTimeout(() => gc(), delayMs);
+    setTimeout(() => feedControl.abort(new Error("enough")), 100);
     return feed.next();
   },
   warnings: () => warnings.splice(0),

@@ -1,5 +1,8 @@
 // The parts of Node.js that the programs of this folder use, so that they compile without @types/node.
-declare const process: { argv: string[]; env: Record<string, string | undefined>; stdin: unknown };
+declare const process: {
+  argv: string[]; env: Record<string, string | undefined>; stdin: unknown; exit(status: number): never;
+};
+declare function gc(): void;
 
 declare module "node:readline" {
   export function createInterface(options: { input: unknown }): AsyncIterable<string>;
