@@ -180,8 +180,10 @@ void Session::strike_write(RequestRecord& record) {
   record.fault_effect = fmt::format("the leader n{} is killed while it commits", *leader + 1);
   Rng rng = world_.rng().derive("kill in request", record.own_place.step);
   const Duration delay(rng.below(static_cast<std::uint64_t>(kKillWithin.count())));
-  world_.queue().after(delay, [this, node = *leader, length = record.fault->length] {
+  world_.queue().after(delay, [this, node = *leader, length = record.fault->length,
+                               is_on_demand = record.is_fault_on_demand] {
     node_faults_.kill(node, length);
+    keeps_faults_ = keeps_faults_ || is_on_demand;
   });
 }
 
