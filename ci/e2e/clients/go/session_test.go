@@ -146,6 +146,7 @@ func TestSessionRetriesAndRepeatsAreLinearizable(t *testing.T) {
 	run(t, tx, "UPDATE retried SET n = n + 1 WHERE 'doomed' NOT NULL")
 	ok(t, tx.Commit())
 	levels, _ := p.sent("SELECT n FROM retried")
-	same(t, levels, "session", "linearizable")
+	// The repeat begins with the stream's old baton, and again without one if that has expired.
+	same(t, append(levels[:1:1], slices.Compact(levels[1:])...), "session", "linearizable")
 	expect(t, db, "SELECT n FROM retried", "5")
 }
