@@ -103,8 +103,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   add_compile_options(--param=ggc-min-heapsize=524288)
 endif()
 add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
-# One that other programs have their own of, and one with `using enum`.
-set_source_files_properties(src/host/os/hardware.cc src/api/routes.cc
+# One that other programs have their own of, one with `using enum`, and one that tests link with a fake node.
+set_source_files_properties(src/host/os/hardware.cc src/api/routes.cc src/node/read/read_session.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the

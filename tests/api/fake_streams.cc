@@ -46,6 +46,10 @@ bool Streams::is_autocommit(StreamId /*id*/) const {
 const sql::StreamState& Streams::state(StreamId /*id*/) const {
   std::abort();
 }
+std::shared_ptr<ReadSession> Streams::new_read_session(
+    bool /*wants_session_reads*/, std::optional<LogIndex> /*from_client*/) const {
+  std::abort();
+}
 bool Streams::has_stored_outcomes(StreamId /*id*/) const {
   std::abort();
 }
