@@ -37,9 +37,13 @@ Temper draw_temper(Rng& rng, Focus focus) {
   t.change = rng.below(3) == 0 ? rng.between(1, 8) : 0;
   t.transfer = rng.below(2);
   const bool churn = focus == Focus::membership || (focus == Focus::reads && rng.chance(1, 2));
-  if (focus == Focus::reads) t.read = rng.between(15, 40);
+  if (focus == Focus::reads) {
+    t.read = rng.between(15, 40);
+    t.cut = rng.between(1, 3);
+    t.crash = rng.below(2);
+  }
   if (churn) t.change = rng.between(3, 12);
-  const bool unstable = churn || rng.below(2) == 0;
+  const bool unstable = churn || focus == Focus::reads || rng.below(2) == 0;
   t.elect = unstable ? rng.between(1, 12) : 0;
   t.blackout = unstable ? rng.between(0, 6) : 0;
   t.compact = rng.below(4) == 0 ? rng.between(1, 3) : 0;
@@ -108,6 +112,19 @@ class Schedule {
     return *chosen;
   }
 
+  // The leader of the oldest term, which may not know that it has been replaced.
+  const NodeId& oldest_leader() {
+    const NodeId* chosen = &any_node();
+    std::optional<Term> oldest;
+    for (const auto& [id, host] : cluster_.hosts()) {
+      if (!host.core || host.core->role() != Role::leader) continue;
+      if (oldest && host.core->term() >= *oldest) continue;
+      oldest = host.core->term();
+      chosen = &host.id;
+    }
+    return *chosen;
+  }
+
   void act() {
     std::uint64_t draw = rng_.below(temper_.sum());
     const auto is = [&](std::uint64_t weight) {
@@ -126,7 +143,7 @@ class Schedule {
     if (is(temper_.persist)) return static_cast<void>(cluster_.persist(any_node()));
     if (is(temper_.deadline)) return wake_one();
     if (is(temper_.propose)) return propose();
-    if (is(temper_.read)) return focus_ == Focus::reads ? read_anywhere() : read();
+    if (is(temper_.read)) return focus_ == Focus::reads ? read_anywhere() : read(likely_leader());
     if (is(temper_.crash)) return crash();
     if (is(temper_.restart)) return restart(any_node());
     if (is(temper_.cut)) return toggle_cut();
@@ -193,8 +210,7 @@ class Schedule {
     });
   }
 
-  void read() {
-    const NodeId& id = likely_leader();
+  void read(const NodeId& id) {
     if (!cluster_.host(id).core) return;
     cluster_.oracle().read_asked(++request_);
     cluster_.step(id, [&](Core& core, Effects& out) { core.read(cluster_.now(), request_, out); });
@@ -203,7 +219,7 @@ class Schedule {
   // Requests for a read index and reports of commits are kept, and arrive at any time and any
   // number of times, even at a node that they were not meant for.
   void read_anywhere() {
-    const NodeId& id = rng_.chance(1, 2) ? likely_leader() : any_node();
+    const NodeId& id = rng_.chance(1, 2) ? oldest_leader() : any_node();
     Core* const there = cluster_.host(id).core.get();
     if (there == nullptr) return;
     there->limit_read_rounds(3);
@@ -211,7 +227,7 @@ class Schedule {
     const TimePoint now = cluster_.now();
     switch (rng_.below(6)) {
       case 0:
-        return read();
+        return read(id);
       case 1:
         asks_.push_back({{id, there->term_for_reads()}, cluster_.oracle().highest_commit()});
         reports_.emplace_back(id, Position{there->commit(), *there->term_at(there->commit())});

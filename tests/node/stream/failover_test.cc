@@ -116,7 +116,9 @@ TEST_F(Failover, commits_that_wait_for_the_writer_reach_a_follower_in_one_messag
   const std::size_t follower = (leader_ + 1) % 3;
   const auto holder = open();
   ASSERT_EQ(run(holder, "BEGIN IMMEDIATE"), "ok");
-  const std::vector<Pending> waiting = {start(open(), {kInsert}), start(open(), {kInsert})};
+  // With these keys, the inserts wait for the writer instead of joining a batch.
+  const std::vector<Pending> waiting = {start(open(), {kInsert}, "k1"),
+                                        start(open(), {kInsert}, "k2")};
   world->run_for(milliseconds(10));
   const LogIndex before = core(follower).last_index();
   const Pending commit = start(holder, {"COMMIT"});
