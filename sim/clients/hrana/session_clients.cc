@@ -111,7 +111,7 @@ class SessionClients : public std::enable_shared_from_this<SessionClients> {
   void append(std::size_t client) {
     const std::int64_t item = ++last_item_;
     Sending sending{.statements = {append_of(item)}};
-    sending.is_replayed = !world_.swarm().expires_keys && rng_.chance(1, 3);
+    sending.is_replayed = !world_.swarm().expires_keys && rng_.chance(1, 2);
     if (!sending.is_replayed && rng_.chance(1, 3)) sending.statements.emplace_back(kReadItems);
     send(client, std::move(sending), [this, item](const Began& began, const HranaReply& reply) {
       if (!reply.results.empty()) oracle_.appended(world_.now(), began, item, place_in(reply), {});
@@ -186,13 +186,42 @@ class SessionClients : public std::enable_shared_from_this<SessionClients> {
                           });
   }
 
+  // A wrong position shows only at a node that has not applied what the client has seen.
+  std::size_t draw_node() {
+    std::size_t node = rng_.below(world_.size());
+    if (rng_.chance(1, 4)) return world_.deposed_leader().value_or(node);
+    if (rng_.chance(1, 2)) return node;
+    std::optional<LogIndex> lowest;
+    for (std::size_t i = 0; i < world_.size(); ++i) {
+      const Machine& machine = world_.machine(i);
+      if (!machine.running() || (lowest && machine.node().applied() >= *lowest)) continue;
+      lowest = machine.node().applied();
+      node = i;
+    }
+    return node;
+  }
+
+  // A client without a position may have seen any commit, so its next position must cover all.
+  void check_first_position(std::size_t client, LogIndex committed) {
+    const std::optional<LogIndex> index = clients_.at(client).position.index();
+    if (!index || *index >= committed) return;
+    world_.violations().report(
+        world_.now(), "session read misses what its client saw",
+        fmt::format("session client {} had no position, and got {} although index {} was "
+                    "committed before its request",
+                    client, index->value, committed.value));
+  }
+
   void deliver(api::Request request, const Began& began, const Then& then) {
-    const std::size_t any = rng_.below(world_.size());
-    const std::size_t node = rng_.chance(1, 4) ? world_.deposed_leader().value_or(any) : any;
+    const std::size_t node = draw_node();
     const bool loses_response = rng_.chance(1, 15);
-    auto done = [self = shared_from_this(), began, then, loses_response](Exchange exchange) {
+    const bool has_position = clients_.at(began.client).position.index().has_value();
+    const LogIndex committed{has_position ? 0 : world_.raft_oracle().committed().size()};
+    auto done = [self = shared_from_this(), began, then, loses_response,
+                 committed](Exchange exchange) {
       if (loses_response) exchange = {};
       self->clients_.at(began.client).position.update(exchange);
+      self->check_first_position(began.client, committed);
       const Result<HranaReply> reply =
           exchange.fate == Fate::answered ? read_hrana_reply(exchange.response) : HranaReply{};
       // A node that is not open responds with plain text.
