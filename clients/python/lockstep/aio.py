@@ -16,6 +16,7 @@ from typing import Any, Literal, TypeVar
 from . import _connection, _cursor
 from ._cluster import Hosts
 from ._connection import Attempts, OwnTransactions
+from ._sql import parse
 from ._worker import Worker
 
 __all__ = ["Connection", "Cursor", "connect", "run_transaction"]
@@ -23,6 +24,20 @@ __all__ = ["Connection", "Cursor", "connect", "run_transaction"]
 T = TypeVar("T")
 
 _ROWS_PER_TURN = 1000  # Other tasks run after this many rows have been decoded.
+
+
+def _abort_statement(connection: _connection.Connection, sql: str) -> None:
+    """Follows a cancelled statement. If it never ran, it still ends the transaction that it would
+    have begun, because the next statements would otherwise commit without it.
+    """
+    try:
+        parsed = parse(sql)
+        if parsed.changes_rows:
+            connection._begin_implicitly()
+        elif parsed.word in ("begin", "savepoint") and not connection.in_transaction:
+            connection._stream.begin_with_next(parse("BEGIN"))
+    finally:
+        connection._abort()
 
 
 class Cursor:
@@ -85,11 +100,17 @@ class Connection:
         return await self._worker.call(functools.partial(function, self._blocking),
                                        self._blocking._abort)
 
+    async def _run_statement(self, method: Callable[[str, Any], _cursor.Cursor], sql: str,
+                             values: Any) -> Cursor:
+        return Cursor(self, await self._worker.call(
+            functools.partial(method, sql, values),
+            functools.partial(_abort_statement, self._blocking, sql)))
+
     async def execute(self, sql: str, parameters: Any = (), /) -> Cursor:
-        return Cursor(self, await self.run(lambda db: db.execute(sql, parameters)))
+        return await self._run_statement(self._blocking.execute, sql, parameters)
 
     async def executemany(self, sql: str, rows: Iterable[Any], /) -> Cursor:
-        return Cursor(self, await self.run(lambda db: db.executemany(sql, rows)))
+        return await self._run_statement(self._blocking.executemany, sql, rows)
 
     async def executescript(self, script: str, /) -> Cursor:
         return Cursor(self, await self.run(lambda db: db.executescript(script)))
