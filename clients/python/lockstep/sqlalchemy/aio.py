@@ -95,6 +95,27 @@ class _Connection(ListenedConnection):
         getattr(ListenedConnection.total_changes, "fget"), _itself))
     cluster_id: Any = property(_on_thread(getattr(ListenedConnection.cluster_id, "fget"), _itself))
 
+    def _post_if_untouched(self, function: Callable[[], object]) -> bool:
+        """Queues `function` without waiting if no statement has run in the transaction, if any.
+
+        The pool resets such a connection when it is returned. It loses the connection's place for
+        good if the task is cancelled during the reset, so the reset must not suspend the task.
+        """
+        worker = self._worker
+        if not worker or worker.is_current or worker.is_stopped or not self._stream.is_untouched:
+            return False
+        worker.post(function)
+        return True
+
+    def _set_isolation_level(self, level: str | None) -> None:
+        """None also commits. The pool sets it to restore the level AUTOCOMMIT."""
+        if level is None and self._post_if_untouched(self.commit):
+            self._isolation_level = None
+        else:
+            getattr(ListenedConnection.isolation_level, "fset")(self, level)
+
+    isolation_level: Any = property(lambda self: self._isolation_level, _set_isolation_level)
+
     def close(self) -> None:
         if self._worker and not self._worker.is_stopped:
             try:
@@ -134,11 +155,18 @@ class AsyncLockstepDialect(LockstepDialect):
     def do_terminate(self, pooled: Any) -> None:
         getattr(pooled, "dbapi_connection", pooled).terminate()
 
+    def do_rollback(self, pooled: Any) -> None:
+        connection: Any
+        connection, state = _unwrap(pooled)
+        if state.after_transaction or not connection._post_if_untouched(
+                functools.partial(super().do_rollback, connection)):
+            self._await_rollback(connection)
+
     # Each of these runs whole on the thread, so a cancellation cannot separate its steps.
     do_begin = _with_pooled(LockstepDialect.do_begin)
     begin_serializable = _with_pooled(LockstepDialect.begin_serializable)
     do_commit = _with_pooled(LockstepDialect.do_commit, must_run=True)
-    do_rollback = _with_pooled(LockstepDialect.do_rollback, cleans_up=True)
+    _await_rollback = _with_pooled(LockstepDialect.do_rollback, cleans_up=True)
     do_execute = _on_thread(LockstepDialect.do_execute, _of_given_cursor)
     do_executemany = _on_thread(LockstepDialect.do_executemany, _of_given_cursor)
 
