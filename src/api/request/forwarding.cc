@@ -205,12 +205,14 @@ void send(Context& context, ExchangePtr exchange, std::string body) {
 
 void pass_on(Context& context, ExchangePtr exchange) {
   if (exchange->forwarded) return exchange->responder.answer(empty_response(kMisdirected));
+  const bool knows_leader = context.node.core().leader() && !context.node.leaderless_for();
   if (exchange->params.redirect) {
-    return exchange->responder.answer(redirect_response(context.node.status().leader_api_addr,
-                                                        *parse_target(exchange->request.target)));
+    return exchange->responder.answer(
+        redirect_response(knows_leader ? context.node.status().leader_api_addr : "",
+                          *parse_target(exchange->request.target)));
   }
   const bool first = exchange->attempts++ == 0;
-  if (!context.node.core().leader()) {
+  if (!knows_leader) {
     if (first) return await_leader(context, std::move(exchange));
     return try_again(context, std::move(exchange), kLeaderNotFound);
   }

@@ -176,7 +176,13 @@ void Forwarder::report_running(const NodeId& to, std::uint64_t id) {
 }
 
 std::optional<Duration> Forwarder::leaderless_for() const {
-  if (consensus_.core().leader()) return std::nullopt;
+  const raft::Core& core = consensus_.core();
+  if (core.leader()) {
+    // A voter forgets a silent leader when it begins an election. A read replica never does that.
+    const Duration silence = env_.clock.now() - core.leader_contact().value_or(env_.clock.now());
+    if (silence < kLeaderWait || core.membership().is_voter(self_)) return std::nullopt;
+    return silence;
+  }
   if (!has_known_leader_) return Duration::max();
   return leader_lost_at_ ? env_.clock.now() - *leader_lost_at_ : Duration::zero();
 }

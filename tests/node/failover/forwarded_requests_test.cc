@@ -25,8 +25,9 @@ class ForwardedRequests : public MemberDrama {
  protected:
   using Call = std::shared_ptr<std::optional<Exchange>>;
 
-  void start(wire::VersionRange binary = kThisRelease) {
+  void start(wire::VersionRange binary = kThisRelease, bool has_replica = false) {
     Swarm swarm = calm_swarm();
+    swarm.learner = has_replica;
     swarm.node.versions = binary;
     begin(swarm, 1);
     leader_ = world->leader().value_or(0);
@@ -205,6 +206,25 @@ TEST_F(ForwardedRequests, at_version_1_a_lost_reply_is_an_unknown_outcome) {
   EXPECT_EQ(lose_reply("/db/execute", kIncrement),
             R"(200 {"results":[],"error":"leadership lost while committing log"})");
   expect_counter(1);
+}
+
+TEST_F(ForwardedRequests, a_replica_that_is_cut_off_turns_clients_away_as_a_voter_does) {
+  constexpr std::size_t kReplica = 3;
+  start(kThisRelease, true);
+  const auto probe = [this] {
+    return response(send(kReplica, "/db/execute?redirect", kIncrement)).substr(0, 3);
+  };
+  EXPECT_EQ(probe(), "301");
+  world->network().split(std::uint64_t{1} << kReplica);
+  const TimePoint began = world->now();
+  EXPECT_TRUE(response(send(kReplica, "/db/execute", kIncrement)).contains("leadership lost"));
+  EXPECT_LT(world->now() - began, seconds(6));
+  EXPECT_EQ(probe(), "500");
+  EXPECT_TRUE(response(send(kReplica, "/db/execute", kIncrement)).starts_with("503"));
+  EXPECT_EQ(response(send(kReplica, "/db/query?level=none", kReadCounter)), counter_is(0));
+  world->network().heal(true);
+  world->run_for(seconds(1));
+  EXPECT_EQ(response(send(kReplica, "/db/execute", kIncrement)), counter_is(1));
 }
 
 }  // namespace THIS_FILE
