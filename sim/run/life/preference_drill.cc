@@ -173,11 +173,12 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   bool recover_from_fault() {
     if (!prefer({target_})) return false;
     world_.run_for(milliseconds(rng_.below(8'000)));
-    const std::uint64_t fault = rng_.below(3);
+    const std::uint64_t fault = rng_.below(4);
     if (fault == 0) world_.crash(target_, {.power = rng_.chance(1, 2)}, std::nullopt);
     if (fault == 1 && !(begin_stop(target_, false) && await_exit(target_))) return false;
     if (fault == 2) world_.network().split(std::uint64_t{1} << target_);
-    world_.run_for(fault == 2 ? seconds(6) : milliseconds(rng_.below(2'000)));
+    if (fault == 3) world_.pause(target_, seconds(6));
+    world_.run_for(fault >= 2 ? seconds(6) : milliseconds(rng_.below(2'000)));
     world_.network().heal(true);
     world_.start_machine(target_);
     return expect_no_transfer("preferred leader chosen too early", on_fast_clock(kPreferredAfter),

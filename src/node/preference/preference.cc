@@ -7,7 +7,6 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
-#include "base/duration.h"
 
 namespace lockstep::node {
 namespace {
@@ -16,6 +15,8 @@ constexpr Duration kHealthyMin = seconds(10);
 // The leader waits for a better node that has been healthy this long, to save a second transfer.
 constexpr Duration kNearlyHealthy = seconds(7);
 constexpr Duration kPreferenceInterval = milliseconds(100);
+// A longer gap between two measurements of its health means that this process was frozen.
+constexpr Duration kHealthGapMax = seconds(1);
 constexpr Duration kWriterPollInterval = milliseconds(5);
 // The target may have begun to stop, so a transfer needs a report that is no older than this.
 constexpr Duration kReportAgeMax = milliseconds(300);
@@ -96,15 +97,22 @@ Preference::Health Preference::own_health() const {
   return is_stopping_ ? Health::stopping : parts_.health();
 }
 
+Duration Preference::healthy_for() const {
+  const TimePoint now = env_.clock.now();
+  return healthy_since_ && now - measured_at_ <= kHealthGapMax ? now - *healthy_since_
+                                                               : Duration::zero();
+}
+
 void Preference::measure_health() {
   if (preferred_.empty() || own_health() != Health::healthy) return healthy_since_.reset();
-  if (!healthy_since_) healthy_since_ = env_.clock.now();
+  const TimePoint now = env_.clock.now();
+  if (!healthy_since_ || now - measured_at_ > kHealthGapMax) healthy_since_ = now;
+  measured_at_ = now;
 }
 
 wire::PreferenceReport Preference::report() const {
   const TimePoint now = env_.clock.now();
-  wire::PreferenceReport own{.health = own_health(),
-                             .healthy_ms = reported_ms(now - healthy_since_.value_or(now))};
+  wire::PreferenceReport own{.health = own_health(), .healthy_ms = reported_ms(healthy_for())};
   pause_.add_to(own, now);
   return own;
 }
@@ -139,9 +147,9 @@ std::optional<NodeId> Preference::successor() const {
     return std::nullopt;
   for (const NodeId& id : preferred_) {
     if (id == self_) break;
-    const Duration healthy_for = candidate(id).healthy_for;
-    if (healthy_for >= kHealthyMin) return id;
-    if (healthy_for >= kNearlyHealthy || LOCKSTEP_BUG(preference_first_only)) break;
+    const Duration healthy = candidate(id).healthy_for;
+    if (healthy >= kHealthyMin) return id;
+    if (healthy >= kNearlyHealthy || LOCKSTEP_BUG(preference_first_only)) break;
   }
   return std::nullopt;
 }
@@ -224,10 +232,12 @@ std::string Preference::reason() const {
                         "step-down or a failed transfer. Set preferred_leaders again to resume now",
                         (pause_left + seconds(1) - Duration(1)) / seconds(1));
     } else if (each.healthy_for < kHealthyMin) {
-      text += fmt::format("has been healthy for only {} s of {}", each.healthy_for / seconds(1),
-                          to_string(kHealthyMin));
+      text += fmt::format("has been healthy for only {} of {} s", each.healthy_for / seconds(1),
+                          kHealthyMin / seconds(1));
     } else if (!leads()) {
       return text + "waits for the transfer; /status of the leader has the reason";
+    } else if (env_.clock.now() - parts_.directory.find(id)->heard > kReportAgeMax) {
+      return text + "has not responded to the last probe";
     } else if (const char* work = lasting_work()) {
       return text + "waits for the end of " + work + ", which a transfer would lose";
     } else {

@@ -77,6 +77,7 @@ class Preference {
   [[nodiscard]] std::string reason() const;
   // Takes the list from the log. The core does not report when that changes.
   void read_list();
+  [[nodiscard]] Duration healthy_for() const;
   void measure_health();
   void tick();
   void advance();
@@ -90,6 +91,7 @@ class Preference {
   std::vector<NodeId> preferred_;
   PreferencePause pause_;
   std::optional<TimePoint> healthy_since_;
+  TimePoint measured_at_{};
   std::optional<TimePoint> holds_since_;
   std::optional<Term> led_in_;  // Absent unless this node led at the last status_changed().
   bool is_stopping_ = false;
