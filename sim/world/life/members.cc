@@ -39,7 +39,11 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   const bool promotes = wanted == Membership::voter && (now == nullptr || !now->voter);
   const bool holds_all = now != nullptr && core.term_at(core.commit()) == core.term() &&
                          core.match_index(now->id).value_or(LogIndex{}) >= core.commit();
-  if (promotes && !holds_all) {
+  // The desk promotes a node at its own request, which names the place that the node knows of.
+  const raft::Member* own =
+      holds_a_log ? target.node().core().membership().find(NodeId{target.name()}) : nullptr;
+  const bool knows_place = now != nullptr && own != nullptr && own->since == now->since;
+  if (promotes && !(holds_all && knows_place)) {
     if (now != nullptr) return;
     wanted = Membership::learner;
   }
