@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "sim/clients/answer.h"
+#include "sim/clients/availability/service_oracle.h"
 #include "sim/clients/hrana/client_position.h"
 #include "sim/clients/hrana/program_client.h"
 #include "sim/clients/interactive/hrana_messages.h"

@@ -49,9 +49,8 @@ std::optional<Position> position_in(const wire::ForwardReply& reply) {
 }
 
 void observe_step(ReadSession& session, const StepReply& reply) {
-  if (reply.ends_with_error() ? LOCKSTEP_BUG(position_omits_errors)
-                              : LOCKSTEP_BUG(position_omits_writes))
-    return;
+  if (reply.ends_with_error() && LOCKSTEP_BUG(position_omits_errors)) return;
+  if (!reply.ends_with_error() && LOCKSTEP_BUG(position_omits_writes)) return;
   if (reply.status == StepReply::Status::known && LOCKSTEP_BUG(position_omits_replays)) return;
   if (!reply.position || reply.status == StepReply::Status::undecided) return session.forget();
   session.observe(*reply.position);
