@@ -23,7 +23,9 @@ PROGRAMS = """apt cmake ctest curl docker git go grep helm iconv journalctl kube
     lockstep-bench lockstep-chaos lockstep-check lockstep-sim lockstepd npm pip sqlite3 sudo
     systemctl""".split()
 # Code spans that read like messages but are syntax.
-NOT_MESSAGES = {"component: imperative summary", "leader none", "set follow-fork-mode child",
+NOT_MESSAGES = {"async def", "async for", "async with connection:",
+                "await run_transaction(connection, function, ...)",
+                "component: imperative summary", "leader none", "set follow-fork-mode child",
                 "text REGEXP pattern", "up --exit-code-from chaos"}
 # Messages that a program puts together from several literals, each of which must exist.
 ASSEMBLED = {"".join(parts): parts for parts in [
