@@ -1,7 +1,7 @@
 // The preference drill sets preferred leaders at the end of a run, and checks the promises of
 // docs/operations/cluster.md under crashes, partitions, stalls and steady writes: the best healthy
 // voter leads in time and not too early, its transfer loses nothing, and pauses last and double.
-// It judges by the TimeoutNow messages on the network and by the responses that clients get.
+// Its oracle uses the nodes' status, the TimeoutNow messages and the clients' responses.
 #pragma once
 
 #include "sim/world/world.h"
