@@ -62,12 +62,22 @@ std::vector<const ObjectName*> suspects_of(const ArchiveHistory& history, WallTi
   return suspects;
 }
 
+// Whether an earlier entry is known to have a later time than the end of `object`.
+bool follows_step_back(const ArchiveHistory& history, const ObjectName& object) {
+  return std::ranges::any_of(history.logs, [&object](const ObjectName& log) {
+    return log.last < object.last && log.time > object.time &&
+           distance_ms(log.time, object.time) > slack_ms(log);
+  });
+}
+
 // Widens `doubt` to the entries whose times contradict their order.
 Status find_clock_steps(const ArchiveHistory& history, ArchiveReader& reader, WallTime time,
                         LogIndex stop, TimeDoubt& doubt) {
   for (const ObjectName& log : history.logs)
     if (log.time <= time) doubt.latest = std::max(doubt.latest, log.last);
   for (const ObjectName* object : suspects_of(history, time, stop)) {
+    // Usually an entry that is certainly late shows that all entries after it are late too.
+    const bool is_set_back = follows_step_back(history, *object);
     LogCursor log(history, reader, object->first.prev());
     for (LogIndex index = object->first; index <= object->last; index = index.next()) {
       TRY_ASSIGN(const auto entry, next_if_intact(log));
@@ -77,6 +87,7 @@ Status find_clock_steps(const ArchiveHistory& history, ArchiveReader& reader, Wa
       else
         doubt.earliest = std::min(doubt.earliest, index.prev());
       if (!entry) break;
+      if (is_set_back && entry->earliest <= time) doubt.latest = std::max(doubt.latest, index);
     }
   }
   return {};

@@ -197,6 +197,18 @@ TEST_F(ArchiveRestoreTest, a_late_copy_of_early_entries_does_not_hide_a_step_of_
   EXPECT_EQ(at_ms(17'000), "17 of 3-17");
 }
 
+TEST_F(ArchiveRestoreTest, late_entries_do_not_hide_upper_bounds_from_a_clock_that_was_set_back) {
+  add_base(1);
+  add_log(2, 3);
+  add_log(4, 5, {.shift_s = 100});
+  const std::string in_order = add_log(6, 7, {.shift_s = 110, .slack_ms = 200'000});
+  EXPECT_EQ(at_ms(50'000), "3");
+  store_.objects.erase(in_order);
+  add_log(6, 7, {.shift_s = 50, .slack_ms = 10'000});
+  EXPECT_EQ(at_ms(45'000), "3");
+  EXPECT_EQ(at_ms(50'000), "3 of 3-7");
+}
+
 TEST_F(ArchiveRestoreTest, the_time_between_two_histories_restores_only_if_nothing_changed) {
   add_base(1);
   add_log(2, 3);
