@@ -92,7 +92,7 @@ class SimBackups::Run {
               [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, true); },
               [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, false); },
               run_schedule_drill, run_deposed_leader_drill, run_unusable_backup_drill,
-              run_restore_race_drill, run_old_disks_drill});
+              run_restore_race_drill, run_old_disks_drill, run_repeated_term_drill});
   }
 
  private:

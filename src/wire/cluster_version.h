@@ -7,7 +7,8 @@
 // |---------|------------------------------------------------------------------------------|
 // | 1       | page replication, frame format 8                                             |
 // | 2       | frame format 9, receipts in page entries, streams on every node              |
-// | 3       | frame format 10, session reads, batched stream writes, preferred leaders     |
+// | 3       | frame format 10, session reads, batched stream writes, preferred leaders,    |
+// |         | the record of the last backup                                                |
 //
 // To change a format: add a version, raise kReleaseVersions.max, keep the old encoder and decoder,
 // and choose the encoder by Consensus::cluster_version().

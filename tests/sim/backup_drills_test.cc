@@ -83,6 +83,11 @@ TEST(BackupDrills, the_archive_survives_a_backlog_damage_and_old_disks) {
                "restored cluster has other settings");
 }
 
+TEST(BackupDrills, old_disks_that_repeat_a_term_do_not_cost_the_newer_backup) {
+  EXPECT_EQ(first_violation(run_repeated_term_drill, 10), "");
+  expect_found(run_repeated_term_drill, "backup_owned_by_position", "good backup lost");
+}
+
 TEST(BackupDrills, backups_are_timely_and_restores_overwrite_nothing) {
   for (const Drill drill : {run_schedule_drill, run_deposed_leader_drill, run_unusable_backup_drill,
                             run_restore_race_drill})

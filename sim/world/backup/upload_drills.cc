@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <optional>
 #include <string>
 
@@ -165,6 +166,39 @@ void run_deposed_leader_drill(const BackupSite& site, Rng rng) {
                  "a leader that was cut off replaced its successor's newer backup");
   });
   drill.wait([&] { return drill.now() > resumes + milliseconds(200); });
+}
+
+void run_repeated_term_drill(const BackupSite& site, Rng rng) {
+  constexpr const char* kKey = "repeated-term/db.sqlite";
+  DrillSite drill(site, rng.derive("drill"));
+  SideCluster& cluster =
+      drill.start({.backup = api::BackupOptions{.key = kKey, .interval = milliseconds(500)}});
+  if (!drill.add_mark(cluster, "common") || !drill.wait_for_backup(cluster, kKey) ||
+      !drill.marks(cluster))
+    return;
+  cluster.stop();
+  cluster.save_disks();
+  cluster.start();
+  if (!drill.add_mark(cluster, "lost") || !drill.wait_for_backup(cluster, kKey)) return;
+  const std::string lost = mark_names(drill.written(cluster));
+  cluster.stop();
+
+  cluster.restore_disks();
+  drill.written(cluster).resize(1);
+  drill.set_outage(true);
+  cluster.start();
+  for (std::uint64_t left = rng.between(1, 4); left > 0; --left)
+    if (!drill.add_mark(cluster, fmt::format("new{}", left))) return;
+  cluster.stop();
+  drill.set_outage(false);
+  cluster.start();
+  if (!drill.wait_for_backup(cluster, kKey)) return;
+  const bool is_kept = std::ranges::any_of(drill.store().objects(), [&lost](const auto& each) {
+    return each.first.starts_with(kKey) && marks_in(each.second.bytes) == lost;
+  });
+  drill.expect("good backup lost", is_kept,
+               "a cluster on old disks reached the term and index of its newer backup again, and "
+               "replaced that backup without a copy");
 }
 
 }  // namespace lockstep::sim

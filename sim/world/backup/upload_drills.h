@@ -17,4 +17,8 @@ void run_schedule_drill(const BackupSite& site, Rng rng);
 // after its successor has uploaded. It must not replace that backup.
 void run_deposed_leader_drill(const BackupSite& site, Rng rng);
 
+// A cluster goes back to old disks, and makes no backup until it has passed the term and index of
+// the stored one. That backup must be kept.
+void run_repeated_term_drill(const BackupSite& site, Rng rng);
+
 }  // namespace lockstep::sim

@@ -60,6 +60,7 @@ AutoBackup::AutoBackup(ServiceEnv env, env::StoreWorkers& store, BackupOptions o
 void AutoBackup::attach(node::Node& node) {
   CHECK(!attached_);
   node_ = &node;
+  record_.emplace(node);
   attached_.emplace();
   tick();
 }
@@ -68,6 +69,7 @@ void AutoBackup::detach() {
   if (attempt_) attempt_->progress->cancel();
   attempt_.reset();
   leadership_.reset();
+  record_.reset();
   attached_.reset();
   is_searching_keys_ = false;
   node_ = nullptr;
@@ -92,7 +94,7 @@ void AutoBackup::tick() {
   if (!attempt_) watch_keys();
   if (attempt_)
     watch_attempt();
-  else if (leadership_ && now >= leadership_->due)
+  else if (leadership_ && now >= leadership_->due && !record_->is_pending(now))
     check();
   TimePoint next = now + std::min(options_.interval, kBackupPollInterval());
   if (leadership_ && leadership_->due > now) next = std::min(next, leadership_->due);
@@ -279,6 +281,9 @@ void AutoBackup::compare(const Survey& survey) {
     note_key(found->info);
     plan.seen = found->label;
     plan.is_seen_own = is_own(found->label);
+    plan.is_seen_unproven = plan.is_seen_own && !plan.is_key_unique &&
+                            found->label.writer != writer_ && found->label.state != state &&
+                            record_->lacks(found->label);
     if (plan.is_key_unique) leadership_->timestamped_key = found->key;
     if (!found->label.cluster.empty()) leadership_->backup_time = found->label.time;
   }
@@ -301,7 +306,7 @@ void AutoBackup::note_key(const env::ObjectInfo& stored) {
 }
 
 // A copy of this cluster's disks has the same cluster ID, but its terms and indexes go on
-// independently.
+// independently. They can coincide, which only BackupRecord notices.
 bool AutoBackup::is_own(const BackupLabel& label) const {
   if (label.cluster != attempt_->plan.label.cluster) return false;
   if (label.writer == writer_ || label == leadership_->own) return true;
@@ -416,6 +421,8 @@ void AutoBackup::succeed(std::uint64_t& counter, const BackupState& stored) {
     known.is_covered = true;
     known.is_late = false;
     known.due = attempt_->began + options_.interval;
+    if (known.own && known.own->state == stored && !attempt_->plan.is_key_unique)
+      record_->add(*known.own, env_.clock.now());
     // The backup that could not be restored is gone. A failure here is retried at the next check.
     if (attempt_->plan.restore_failed && known.own && !known.is_diverted)
       node_->record_restore(false, {}, [](const Status&) {});

@@ -11,6 +11,7 @@
 #include <set>
 #include <string>
 
+#include "api/backup/backup_record.h"
 #include "api/backup/backup_upload.h"
 #include "api/backup/service_env.h"
 #include "node/common/key_watch.h"
@@ -143,6 +144,7 @@ class AutoBackup {
   bool is_searching_keys_ = false;
   std::set<std::string> kept_unreadable_;  // They are examined even if a listing is not allowed.
   node::Node* node_ = nullptr;
+  std::optional<BackupRecord> record_;
   std::optional<Leadership> leadership_;
   std::optional<Attempt> attempt_;
   bool is_upload_only_ = false;

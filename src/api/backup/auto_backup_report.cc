@@ -38,7 +38,8 @@ std::string writer_text(const BackupLabel& label, const std::string& own_cluster
 void AutoBackup::report_displaced(const UploadOutcome& outcome) {
   const BackupLabel& label = *outcome.displaced;
   const std::string& cluster = attempt_->plan.label.cluster;
-  if (outcome.was_own_kept || label.cluster == cluster) report_replaced(label);
+  const bool may_be_own = attempt_->plan.is_seen_unproven && label == attempt_->plan.seen;
+  if (!may_be_own && (outcome.was_own_kept || label.cluster == cluster)) report_replaced(label);
   const std::string found = fmt::format("the backup {} was written by {}",
                                         store_.describe(outcome.key), writer_text(label, cluster));
   if (!outcome.kept_as.empty())

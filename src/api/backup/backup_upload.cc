@@ -47,8 +47,12 @@ class BackupUpload {
 
  private:
   [[nodiscard]] bool is_own(const BackupLabel& label) const {
-    return (plan_.is_seen_own && label == plan_.seen) ||
+    return (plan_.is_seen_own && !plan_.is_seen_unproven && label == plan_.seen) ||
            (label.cluster == plan_.label.cluster && label.writer == plan_.label.writer);
+  }
+
+  [[nodiscard]] bool is_unproven(const BackupLabel& label) const {
+    return plan_.is_seen_unproven && label == plan_.seen;
   }
 
   [[nodiscard]] std::unexpected<Error> appeared() const {
@@ -88,6 +92,7 @@ class BackupUpload {
     if (!is_of_cluster && plan_.restore_failed && plan_.key != plan_.cluster_key) return appeared();
     if (LOCKSTEP_BUG(foreign_backup_replaced)) return {};
     outcome_.displaced = found.label;
+    if (is_unproven(found.label)) return keep_or_fail(found);
     const auto own = examine_backup(store_, plan_.cluster_key);
     if (!own && !failed_with(own, Errc::not_found) && !failed_with(own, Errc::refused))
       return std::unexpected(own.error());
@@ -106,9 +111,11 @@ class BackupUpload {
       return {};
     }
     // Release 0.2.0 needed permissions for one name only. After an upgrade the backup without a
-    // label is this cluster's own, and the backups must go on.
+    // label is this cluster's own, and the backups must go on. So they must after a leader has
+    // failed between its upload and the record of it.
     const bool is_refused = failed_with(kept, Errc::refused);
-    if (is_refused && found.label.cluster.empty() && !outcome_.was_unreadable) return {};
+    const bool may_be_own = found.label.cluster.empty() || is_unproven(found.label);
+    if (is_refused && may_be_own && !outcome_.was_unreadable) return {};
     return fail(
         kept.error().code,
         fmt::format(

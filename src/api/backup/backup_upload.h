@@ -32,6 +32,8 @@ struct UploadPlan {
   // What `key` held before the leader last confirmed its leadership, and whether that is its own.
   std::optional<BackupLabel> seen;
   bool is_seen_own = false;
+  // It seems to be the leader's own, but has no record (backup_record.h), so it is kept.
+  bool is_seen_unproven = false;
   bool had_own = false;        // The previous check found a backup of this cluster.
   bool is_key_unique = false;  // No earlier backup had this name.
   bool restore_failed = false;
@@ -43,7 +45,7 @@ struct UploadOutcome {
   std::string key;
   std::uint64_t bytes = 0;
   bool is_upload_only = false;
-  // The label of a backup that was replaced although this cluster did not write it.
+  // The label of a backup that was replaced although this cluster may not have written it.
   std::optional<BackupLabel> displaced = {};
   std::string kept_as = {};     // It is empty if the credentials do not allow another name.
   bool was_unreadable = false;  // The backup that is kept needs a key that this node lacks.

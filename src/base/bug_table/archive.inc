@@ -6,6 +6,7 @@
  "a base that was copied during writes passes for the state at its start"},
 {"archive_pruned_too_far", "retention deletes log objects that a retained base needs"},
 {"foreign_backup_replaced", "a cluster overwrites another cluster's backup without keeping it"},
+{"backup_owned_by_position", "a leader trusts a backup whose index and term are in its log"},
 {"failed_restore_uploads", "a cluster whose restore failed uploads over the backup"},
 {"unreadable_backup_absent", "a backup that cannot be read is taken for one that does not exist"},
 {"backup_checked_once",

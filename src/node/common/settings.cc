@@ -14,6 +14,7 @@ constexpr std::uint8_t kFormatWithVersion = 2;
 constexpr std::uint8_t kFormatWithRestore = 3;
 constexpr std::uint8_t kFormatWithStreams = 4;
 constexpr std::uint8_t kFormatWithLeaders = 5;
+constexpr std::uint8_t kFormatWithBackup = 6;
 
 // Reads only the fields that the format `newest` has.
 std::optional<ClusterSettings> decode_settings(const raft::Membership& membership,
@@ -33,6 +34,7 @@ std::optional<ClusterSettings> decode_settings(const raft::Membership& membershi
     settings.preferred_leaders.resize(in.u8());
     for (NodeId& id : settings.preferred_leaders) id.value = in.string();
   }
+  if (format >= kFormatWithBackup) settings.last_backup = in.u64();
   if (!in.ok() || format == 0 || settings.version < wire::kFirstVersion) return std::nullopt;
   return settings;
 }
@@ -44,6 +46,7 @@ std::string encode(const ClusterSettings& settings) {
   std::uint8_t format = settings.restore_failed ? kFormatWithRestore : kFormatWithVersion;
   if (settings.concurrent_transactions || settings.stream_foreign_keys) format = kFormatWithStreams;
   if (!settings.preferred_leaders.empty()) format = kFormatWithLeaders;
+  if (settings.last_backup != 0) format = kFormatWithBackup;
   out.u8(format);
   out.u64(0);
   out.boolean(settings.foreign_keys);
@@ -57,11 +60,12 @@ std::string encode(const ClusterSettings& settings) {
     out.u8(static_cast<std::uint8_t>(settings.preferred_leaders.size()));
     for (const NodeId& id : settings.preferred_leaders) out.string(id.value);
   }
+  if (format >= kFormatWithBackup) out.u64(settings.last_backup);
   return out.take();
 }
 
 std::optional<ClusterSettings> settings_of(const raft::Membership& membership) {
-  return decode_settings(membership, kFormatWithLeaders);
+  return decode_settings(membership, kFormatWithBackup);
 }
 
 // This runs for every frame, so it leaves out the list, which would allocate.

@@ -7,10 +7,12 @@
 // tell which version a log requires. Format 3 adds a bool, restore failed, and is written only if
 // that is true. Format 4 adds two more, concurrent transactions and foreign keys for streams, and
 // is written only if one of them is true. Format 5 (cluster version 3) adds a u8 count and the
-// strings of the preferred leaders, and is written only if there are any.
+// strings of the preferred leaders, and is written only if there are any. Format 6 (also cluster
+// version 3) adds a u64, the last backup, and is written only if that is not 0.
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -33,6 +35,9 @@ struct ClusterSettings {
   // The nodes that should lead, the best first (node/preference/preference.h). It needs cluster
   // version 3. An ID stays in the list when its node is removed or loses its vote.
   std::vector<NodeId> preferred_leaders = {};
+  // Identifies the newest automatic backup that was made from this log, or is 0. It needs cluster
+  // version 3 (api/backup/backup_record.h).
+  std::uint64_t last_backup = 0;
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 
@@ -42,6 +47,7 @@ struct SettingsChange {
   std::optional<bool> concurrent_transactions = {};
   std::optional<bool> stream_foreign_keys = {};
   std::optional<std::vector<NodeId>> preferred_leaders = {};
+  std::optional<std::uint64_t> last_backup = {};
 };
 
 // The list of preferred leaders shares raft::kMembershipBytesMax with the members.

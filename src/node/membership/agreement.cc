@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/instruments.h"
 
 namespace lockstep::node {
@@ -92,6 +93,10 @@ Result<ClusterSettings> Agreement::changed_by(const SettingsChange& change) cons
     TRY(check_preferred_leaders(*change.preferred_leaders));
     TRY(check_are_voters(*change.preferred_leaders, consensus_.core().membership()));
     settings.preferred_leaders = *change.preferred_leaders;
+  }
+  if (change.last_backup) {
+    CHECK(settings.version >= wire::kLatencyVersion);
+    settings.last_backup = *change.last_backup;
   }
   settings.foreign_keys = change.foreign_keys.value_or(settings.foreign_keys);
   settings.concurrent_transactions =

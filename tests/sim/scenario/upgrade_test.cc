@@ -272,7 +272,11 @@ TEST(ClusterSettings, have_a_fixed_encoding_that_later_formats_extend) {
   EXPECT_EQ(membership.settings, std::string("\x05\0\0\0\0\0\0\0\0\x01\x07\0\0\0\x01\0\x01"
                                              "\x02\x01\0\0\0b\x01\0\0\0a",
                                              28));
-  membership.settings[0] = 6;
+  const std::string fields = membership.settings.substr(1);
+  settings.last_backup = 0x0102;
+  membership.settings = encode(settings);
+  EXPECT_EQ(membership.settings, "\x06" + fields + std::string("\x02\x01\0\0\0\0\0\0", 8));
+  membership.settings[0] = 7;
   membership.settings += "more";
   EXPECT_EQ(node::settings_of(membership), settings);
 }
