@@ -15,6 +15,34 @@ constexpr Tunable<std::size_t> kEncodedObjectsMax{"archive_encoded_objects_max",
 constexpr Tunable<std::uint64_t> kEntriesPerObject{"archive_entries_per_object",
                                                    kLogObjectEntriesMax};
 
+// The search for a history's last page entry reads at most this many objects.
+constexpr int kTailObjectsMax = 16;
+
+// Whether the page entry `next` can follow the history that ends at `end`, if it is in the middle
+// of a transaction. ArchivedState cannot tell, because it leaves an unfinished transaction out.
+// Returns true if the history's last page entry is not found.
+Result<bool> continues_transaction(ArchivePlace& place, const std::string& history, LogIndex end,
+                                   const Blob& next) {
+  TRY_ASSIGN(const wire::PageEntry after, wire::decode_page_entry(next.view()));
+  if (after.header.begins || LOCKSTEP_BUG(archive_gap_ignored)) return true;
+  for (int objects = 0; objects < kTailObjectsMax; ++objects) {
+    TRY_ASSIGN(const auto name,
+               place.last_log(history, earliest_object_start(end), end, end.next()));
+    if (!name || name->last < end) break;
+    TRY_ASSIGN(auto body, place.read(*name));
+    if (!body) break;
+    const auto log = decode_archived_log(*name, std::move(*body));
+    if (!log) break;
+    for (; end >= name->first; end = end.prev()) {
+      const Blob& pages = log->entries.at(end - name->first).pages;
+      if (pages.size() == 0) continue;
+      TRY_ASSIGN(const wire::PageEntry before, wire::decode_page_entry(pages.view()));
+      return !before.header.commits && before.header.hash_after == after.header.hash_before;
+    }
+  }
+  return true;
+}
+
 }  // namespace
 
 LogShipper::LogShipper(ArchiveContext& context, std::string history, LogIndex archived,
@@ -22,6 +50,7 @@ LogShipper::LogShipper(ArchiveContext& context, std::string history, LogIndex ar
     : context_(context),
       history_(std::move(history)),
       writer_(context.rng.next()),
+      unchecked_end_(archived),
       goal_(archived),
       archived_(archived),
       encoded_through_(archived),
@@ -73,18 +102,33 @@ void LogShipper::encode_next() {
                   .time = {},
                   .writer = writer_};
   encoding_.read_log(first, end, [this, name, span](std::vector<raft::Entry> entries) {
-    encoding_.run([name, state = state_, entries = std::move(entries), times = span.times](
-                      ArchivePlace&) { return encode(name, state, entries, times); },
-                  [this](Result<Encoded> object) {
-                    if (object->bytes == nullptr) {
-                      break_ = Break::other_database;
-                      return;
-                    }
-                    encoded_through_ = object->name.last;
-                    state_ = object->state;
-                    encoded_.push_back(std::move(*object));
-                    advance();
-                  });
+    start_encoding(name, std::move(entries), span.times);
+  });
+}
+
+void LogShipper::start_encoding(const ObjectName& name, std::vector<raft::Entry> entries,
+                                const std::vector<WallTime>& times) {
+  const auto pages = std::ranges::find(entries, raft::EntryKind::pages, &raft::Entry::kind);
+  const bool checks_end = unchecked_end_ && pages != entries.end();
+  const Blob next = checks_end ? pages->payload : Blob();
+  auto work = [name, state = state_, entries = std::move(entries), times, checks_end, next,
+               end = unchecked_end_.value_or(LogIndex{})](ArchivePlace& place) -> Result<Encoded> {
+    if (checks_end) {
+      TRY_ASSIGN(const bool fits, continues_transaction(place, name.history, end, next));
+      if (!fits) return Encoded{.name = name, .bytes = nullptr, .state = state};
+    }
+    return encode(name, state, entries, times);
+  };
+  encoding_.run(std::move(work), [this, checks_end](Result<Encoded> object) {
+    if (object->bytes == nullptr) {
+      break_ = Break::other_database;
+      return;
+    }
+    if (checks_end) unchecked_end_.reset();
+    encoded_through_ = object->name.last;
+    state_ = object->state;
+    encoded_.push_back(std::move(*object));
+    advance();
   });
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -48,11 +49,15 @@ class LogShipper {
                                 const std::vector<WallTime>& times);
   void advance();
   void encode_next();
+  void start_encoding(const ObjectName& name, std::vector<raft::Entry> entries,
+                      const std::vector<WallTime>& times);
   void upload_next();
 
   ArchiveContext& context_;
   const std::string history_;
   const std::uint64_t writer_;
+  // Where the history ended at first, until a page entry has shown that this log continues it.
+  std::optional<LogIndex> unchecked_end_;
   LogIndex goal_;
   LogIndex archived_;
   LogIndex encoded_through_;
