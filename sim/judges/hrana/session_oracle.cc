@@ -42,8 +42,14 @@ class SessionOracle {
 
   void judge() {
     index_statements();
-    for (const Entry& entry : log_.entries())
-      if (!violations_.any()) judge_entry(entry);
+    const auto& entries = log_.entries();
+    for (std::size_t i = 0; i < entries.size() && !violations_.any(); ++i) {
+      judge_entry(entries[i]);
+      // Streams can share an index, and a replica shows only the state after all of them.
+      if (i + 1 < entries.size() && entries[i + 1].index == entries[i].index) continue;
+      const auto stream = std::exchange(stream_with_reported_key_, std::nullopt);
+      if (stream && !violations_.any()) judge_stored_keys(*stream, entries[i]);
+    }
     for (std::size_t i = 0; i < streams_.size(); ++i) {
       hand_over(i);
       judge_up_to(i, history_.streams[i].transactions().size());
@@ -154,7 +160,7 @@ class SessionOracle {
              fmt::format("index {} commits a transaction that was still open", entry.index.value));
     report_replay(stream, entry, "");
     streams_[stream].floor = states_.newest();
-    if (replay_of(stream).has_used_reported_key()) judge_stored_keys(stream, entry);
+    if (replay_of(stream).has_used_reported_key()) stream_with_reported_key_ = stream;
   }
 
   void judge_stored_keys(std::size_t stream, const Entry& entry) {
@@ -404,6 +410,7 @@ class SessionOracle {
   const WorkloadLog log_{history_.raft, history_.writes};
   States states_;
   std::vector<Stream> streams_;
+  std::optional<std::size_t> stream_with_reported_key_;  // At the index that is being judged.
   std::map<std::int64_t, Origin> origins_;  // By tag. A committed statement is removed.
   std::set<std::int64_t> committed_tags_;
   std::set<std::pair<std::uint64_t, std::uint64_t>> seeds_;
