@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(lockstep VERSION 0.4.0 LANGUAGES C CXX)
+project(lockstep VERSION 0.5.0 LANGUAGES C CXX)
 # The version that the programs report. A release drops the suffix.
 set(LOCKSTEP_VERSION ${PROJECT_VERSION}-dev)
 
@@ -79,18 +79,29 @@ endif()
 include(deps/notices.cmake)
 include(ci/packaging/install.cmake)
 
-# Most of a file's time goes into headers and their templates, so a batch takes a third of what its files take one by
-# one. The price: private names must differ within a folder. The preset `clang` compiles each file alone, which
-# finds missing includes (ci/lint/check_includes.py).
+# Most of a file's time goes into headers and their templates, so files are compiled in batches. The preset `clang`
+# compiles each file alone, which finds missing includes (ci/lint/check_includes.py).
 set(CMAKE_UNITY_BUILD ${LOCKSTEP_UNITY})
-# Makes one unity batch of each source folder of `target`, so that a new file cannot move a file of another folder
-# into a batch where its private names clash.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ci/lib/batches.txt)
+file(STRINGS ci/lib/batches.txt batches REGEX "^[^#]")
+foreach(batch ${batches})
+  separate_arguments(batch)
+  list(GET batch 0 first_folder)
+  foreach(folder ${batch})
+    set(batch_of_${folder} ${first_folder})
+  endforeach()
+endforeach()
+# Groups the sources of `target` by their folders, as ci/lib/batches.txt says. A new file therefore cannot move a file
+# of another folder into a batch where its private names clash.
 function(lockstep_batch_by_folder target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
   get_target_property(sources ${target} SOURCES)
   foreach(source ${sources})
     cmake_path(GET source PARENT_PATH folder)
     file(RELATIVE_PATH folder ${CMAKE_SOURCE_DIR} ${folder})
+    if(DEFINED batch_of_${folder})
+      set(folder ${batch_of_${folder}})
+    endif()
     string(MAKE_C_IDENTIFIER ${folder} group)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
   endforeach()

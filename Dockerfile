@@ -17,37 +17,37 @@ RUN ci/setup build
 # Each part of the source fills ccache in a stage of its own, so a change recompiles only the parts that it touches.
 FROM toolchain AS parts
 COPY . .
-RUN ci/deploy/image_parts split /parts
+RUN ci/packaging/image_parts split /parts
 
 FROM toolchain AS sqlite
 COPY --from=parts /parts/sqlite .
 # BuildKit passes this argument on to the stages that start from this one.
 ARG BUILDPLATFORM
-RUN ci/deploy/image_parts compile
+RUN ci/packaging/image_parts compile
 
 FROM sqlite AS storage
 COPY --from=parts /parts/storage .
-RUN ci/deploy/image_parts compile
+RUN ci/packaging/image_parts compile
 
 FROM sqlite AS node
 COPY --from=parts /parts/node .
-RUN ci/deploy/image_parts compile
+RUN ci/packaging/image_parts compile
 
 FROM sqlite AS api
 COPY --from=parts /parts/api .
-RUN ci/deploy/image_parts compile
+RUN ci/packaging/image_parts compile
 
 FROM sqlite AS shell
 COPY --from=parts /parts/shell .
-RUN ci/deploy/image_parts compile
+RUN ci/packaging/image_parts compile
 
 FROM sqlite AS network
 COPY --from=parts /parts/network .
-RUN ci/deploy/image_parts compile
+RUN ci/packaging/image_parts compile
 
 FROM sqlite AS host
 COPY --from=parts /parts/host .
-RUN ci/deploy/image_parts compile
+RUN ci/packaging/image_parts compile
 
 FROM scratch AS compiled
 COPY --from=storage /ccache /ccache
@@ -63,7 +63,7 @@ COPY . .
 # The context has no .git, so `-version` reports this commit, or "unknown".
 ARG LOCKSTEP_COMMIT=
 RUN cmake --preset release -Wno-dev -DLOCKSTEP_TESTS=OFF && \
-    ninja -C build/release -j"$(nproc)" lockstepd lockstep && ci/deploy/image_root
+    ninja -C build/release -j"$(nproc)" lockstepd lockstep && ci/packaging/image_root
 
 # One node and the SQL shell. It takes the environment variables and the volume of rqlite's image
 # (docs/operations/deploy.md). /rqlite/file is not a VOLUME, because the node uses it only if the user mounts one.
@@ -78,7 +78,7 @@ ENTRYPOINT ["/bin/lockstepd", "run"]
 FROM build AS build-tools
 ARG LOCKSTEP_COMMIT=
 RUN ci/setup chaos && cmake -DLOCKSTEP_TOOLS=ON build/release && \
-    ninja -C build/release -j"$(nproc)" lockstep-sim lockstep-chaos && ci/deploy/image_root
+    ninja -C build/release -j"$(nproc)" lockstep-sim lockstep-chaos && ci/packaging/image_root
 
 # The simulator alone, for sweeps on many machines (ci/sweep.yaml).
 FROM scratch AS sim

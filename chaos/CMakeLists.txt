@@ -22,7 +22,7 @@ lockstep_link_runtime(lockstepd-bent)
 # Not in the PATH, so that it is never run by mistake. run/options.cc looks for it here.
 install(TARGETS lockstepd-bent DESTINATION ${tools_folder}/chaos COMPONENT tools)
 
-# The same with the switchable bugs, which must be found out (ci/faults/chaos_teeth). It is built when it is asked for.
+# The same with the switchable bugs, which must be found out (tests/e2e/faults/chaos_teeth). It is built when it is asked for.
 set(CMAKE_UNITY_BUILD OFF)
 add_library(lockstep_host_sim STATIC EXCLUDE_FROM_ALL ${host_sources})
 target_link_libraries(lockstep_host_sim PUBLIC lockstep_api_sim lockstep_migration_sim lockstep_base_sim lockstep_client

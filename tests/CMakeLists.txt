@@ -14,13 +14,21 @@ function(lockstep_tests room)
   add_executable(test_${room} ${sources})
   target_link_libraries(test_${room} PRIVATE ${ARGN} GTest::gtest GTest::gtest_main ${RAPIDCHECK})
   # In a batch, each file of tests has a namespace of its own; compiled alone, one without a name.
-  set_target_properties(test_${room} PROPERTIES UNITY_BUILD ${LOCKSTEP_UNITY} UNITY_BUILD_BATCH_SIZE 10
+  set_target_properties(test_${room} PROPERTIES UNITY_BUILD ${LOCKSTEP_UNITY} UNITY_BUILD_MODE GROUP
                         UNITY_BUILD_UNIQUE_ID THIS_FILE)
   if(NOT LOCKSTEP_UNITY)
     target_compile_definitions(test_${room} PRIVATE THIS_FILE=)
   endif()
-  list(FILTER sources EXCLUDE REGEX "_test\\.cc$")
-  set_source_files_properties(${sources} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+  # The tests are compiled in batches of 24 files, and their support code in one more.
+  set(count 0)
+  foreach(source ${sources})
+    set(group support)
+    if(source MATCHES "_test\\.cc$")
+      math(EXPR group "${count} / 24")
+      math(EXPR count "${count} + 1")
+    endif()
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
   # Their time goes into the libraries, not into their own code.
   # The tests of raft contain a simulator, and those of host run Asio against deadlines. Both are too slow at -O0.
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
@@ -50,7 +58,7 @@ lockstep_tests(check lockstep_check)
 lockstep_tests(tls lockstep_tls)
 lockstep_tests(client lockstep_client)
 lockstep_tests(shell lockstep_shell)
-# Makes histories for ci/sim/second_opinion.
+# Makes histories for tests/e2e/sim/second_opinion.
 add_executable(lockstep-opinions check/opinions_main.cc check/random_history.cc check/random_lists.cc)
 target_link_libraries(lockstep-opinions PRIVATE lockstep_check)
 lockstep_tests(chaos lockstep_chaos)
@@ -62,10 +70,10 @@ if(TARGET lockstep_host)
 endif()
 
 # Stories of generated SQL, which several replicas live through: for fuzz/fuzz_sql.cc, and for a program
-# that draws them from seeds (ci/sim/sql_stories).
+# that draws them from seeds (tests/e2e/sim/sql_stories).
 add_library(sql_story STATIC ${CMAKE_SOURCE_DIR}/fuzz/sql_story.cc ${CMAKE_SOURCE_DIR}/fuzz/sql_replica.cc)
 target_link_libraries(sql_story PUBLIC lockstep_sim)
 add_executable(sql_stories ${CMAKE_SOURCE_DIR}/fuzz/sql_stories_main.cc)
 target_link_libraries(sql_stories PRIVATE sql_story)
 
-include(${CMAKE_SOURCE_DIR}/ci/tests.cmake)
+include(${CMAKE_SOURCE_DIR}/tests/process_tests.cmake)

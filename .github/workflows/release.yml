@@ -63,8 +63,8 @@ jobs:
       - name: Run them
         run: |
           ci/setup full-tests
-          ci/deploy/package/wheels build/packages
-          ci/deploy/package/emulated
+          tests/deploy/package/wheels build/packages
+          tests/deploy/package/emulated
       - name: Collect them
         run: |
           mkdir out

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "lib"))
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/support"))
 from injected_bugs import ROOT, read_bugs  # noqa: E402
 
 PAGE = Path("docs/reference/guarantees.md")

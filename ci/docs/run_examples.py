@@ -20,7 +20,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support"))
 from harness import ROOT, free_port  # noqa: E402
 
 BLOCK = re.compile(r"^((?:<!-- [^\n]* -->\n)*)```(\w*)\n(.*?)^```$", re.M | re.S)

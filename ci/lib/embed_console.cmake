@@ -1,6 +1,6 @@
 # Writes the files of the folder SOURCE into the C++ file OUTPUT, which defines console_file() of
 # src/api/console/console.h. The output includes no header of the project, so it compiles quickly, and also in the
-# partial trees of ci/deploy/image_parts, where SOURCE does not exist.
+# partial trees of ci/packaging/image_parts, where SOURCE does not exist.
 file(GLOB names RELATIVE ${SOURCE} ${SOURCE}/*)
 set(cases "")
 foreach(name ${names})

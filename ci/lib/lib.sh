@@ -17,7 +17,7 @@ skip() {
 }
 require_go() {
   local problem
-  problem=$(python3 ci/lib/requirements.py)
+  problem=$(python3 tests/support/requirements.py)
   [[ -z $problem ]] || skip "$problem"
 }
 

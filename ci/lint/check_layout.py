@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the include order of sub-folders (ci/lint/layers.txt) and the size of source folders.
+"""Checks the include order of sub-folders (ci/lint/layers.txt).
 
 Prints one line for each violation. The exit code is 1 if there is one.
 """
@@ -9,9 +9,6 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
-FILES_PER_FOLDER = 30
-SOURCE_ROOTS = ["chaos", "ci", "clients", "fuzz", "sim", "src", "tests"]
-DATA_FOLDERS = ["fuzz/corpus", "tests/data"]
 INCLUDE = re.compile(r'\s*#\s*include\s+"([^"]+)"')
 
 
@@ -21,20 +18,10 @@ def read_layers(root: Path) -> dict[Path, list[str]]:
     return {Path(module): order.split() for module, order in pairs}
 
 
-def source_folders(root: Path) -> Iterator[Path]:
-    for top in SOURCE_ROOTS:
-        for path in sorted([root / top, *(root / top).rglob("*")]):
-            folder = path.relative_to(root)
-            if path.is_dir() and not any(folder.is_relative_to(data) for data in DATA_FOLDERS):
-                yield folder
-
-
-def size_violations(root: Path) -> Iterator[str]:
-    for folder in source_folders(root):
-        count = sum(path.is_file() for path in (root / folder).iterdir())
-        if count > FILES_PER_FOLDER:
-            yield (f"{folder}: the folder holds {count} files, and the limit is "
-                   f"{FILES_PER_FOLDER}. Split it into sub-folders.")
+def sub_folders(root: Path) -> Iterator[Path]:
+    for path in sorted([*root.glob("sim/*/*"), *root.glob("src/*/*")]):
+        if path.is_dir():
+            yield path.relative_to(root)
 
 
 def order_violations(root: Path, module: Path, order: list[str]) -> Iterator[str]:
@@ -58,11 +45,9 @@ def order_violations(root: Path, module: Path, order: list[str]) -> Iterator[str
 
 
 def violations(root: Path) -> Iterator[str]:
-    yield from size_violations(root)
     layers = read_layers(root)
-    for folder in source_folders(root):
-        if (folder.parts[0] in ("src", "sim") and len(folder.parts) == 3
-                and folder.parent not in layers):
+    for folder in sub_folders(root):
+        if folder.parent not in layers:
             yield f"{folder}: {folder.parent} has sub-folders but no line in ci/lint/layers.txt."
     for module, order in layers.items():
         yield from order_violations(root, module, order)
@@ -72,7 +57,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("root", nargs="?", type=Path, default=Path(__file__).resolve().parents[2])
     found = list(violations(parser.parse_args().root))
-    print("\n".join(found) if found else "check_layout: include order and folder sizes are valid")
+    print("\n".join(found) if found else "check_layout: the include order is valid")
     return 1 if found else 0
 
 

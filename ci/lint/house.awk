@@ -121,7 +121,7 @@ wants_comment && FNR == 2 {
   wants_comment = 0
 }
 
-FNR == 601 && FILENAME ~ /\.(cc|h|awk|cmake)$|^ci\/[a-z0-9_\/]+$/ && FILENAME !~ /^tests\/data\// {
+FNR == 601 && FILENAME ~ /\.(cc|h|awk|cmake)$|^(ci|tests)\/[a-z0-9_\/]+$/ && FILENAME !~ /^tests\/data\// {
   report("length", "the file is longer than 600 lines")
 }
 

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[1] / "lib"))
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support"))
 from requirements import lacks_go  # noqa: E402
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -26,10 +26,13 @@ PYTHON_CLIENT = Path("clients/python")
 # These scripts are joined into one page and share their globals, so they cannot be checked alone.
 JOINED_SCRIPTS = "sim/run/explain/page/*.js"
 # Scripts in other folders import modules from this one.
-SHARED_MODULES = "ci/lib"
+SHARED_MODULES = "tests/support"
+# The harnesses and benchmarks in these folders are not tests themselves, so mypy checks them.
+TYPED_TEST_FOLDERS = ["tests/bench", "tests/deploy", "tests/e2e", "tests/support"]
 LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".js": "JavaScript",
              ".py": "Python", ".sh": "shell", ".ts": "TypeScript"}
 EXEMPT_LIST = "ci/lint/exempt.txt"
+BATCH_LIST = "ci/lib/batches.txt"
 # The preset compiles each file alone, so its compilation database has an entry for each.
 CONFIGURE = ["cmake", "--preset", "clang", "-Wno-dev"]
 DATABASE = "build/clang"
@@ -58,21 +61,27 @@ def new_files() -> list[Path]:
 
 
 def is_test(file: Path) -> bool:
-    return "tests" in file.parts[:-1] or file.stem.endswith("_test")
+    typed = any(file.is_relative_to(folder) for folder in TYPED_TEST_FOLDERS)
+    return file.stem.endswith("_test") or ("tests" in file.parts[:-1] and not typed)
 
 
 def batches(files: list[Path]) -> list[list[Path]]:
-    """Groups C++ files by folder, because parsing library headers is most of clang-tidy's time.
+    """Groups C++ files, because parsing library headers is most of clang-tidy's time.
 
-    The unity build already joins the files of a library and the tests, so their names do not
-    collide. Fuzz targets, test support code and files with a main function stay alone.
+    The groups follow those of the unity build, so their names do not collide. Fuzz targets, test
+    support code and files with a main function stay alone.
     """
+    lines = [line.split() for line in Path(BATCH_LIST).read_text().splitlines()
+             if not line.startswith("#")]
+    batch_of = {Path(folder): Path(line[0]) for line in lines for folder in line}
     groups: dict[Path, list[Path]] = defaultdict(list)
     for file in files:
-        is_test_support = file.parts[0] == "tests" and not file.stem.endswith("_test")
+        in_tests = file.parts[0] == "tests"
         alone = file.suffix != ".h" and (
-            file.parts[0] in ("deps", "fuzz") or is_test_support or file.stem.endswith("main"))
-        groups[file if alone else file.parent].append(file)
+            file.parts[0] in ("deps", "fuzz") or file.stem.endswith("main")
+            or (in_tests and not file.stem.endswith("_test")))
+        batch = Path(*file.parts[:2]) if in_tests else batch_of.get(file.parent, file.parent)
+        groups[file if alone else batch].append(file)
     return [main_file_first(group) for group in groups.values()]
 
 

@@ -41,7 +41,7 @@ struct Program {
 constexpr Program kPorcupine{
     .variable = "LOCKSTEP_PORCUPINE",
     .missing =
-        "lockstep-porcupine was not found next to this program. Build it with ci/sim/porcupine in "
+        "lockstep-porcupine was not found next to this program. Build it with ci/porcupine in "
         "Lockstep's source (needs Go), or set LOCKSTEP_PORCUPINE to a command that runs it.",
     .verdicts = {": valid", ": invalid", ": unknown"}};
 constexpr Program kKnossos{

@@ -16,7 +16,7 @@ struct BugRow {
   std::string_view test = {};
 };
 
-// The only definition of each bug. ci/lib/injected_bugs.py reads the same files.
+// The only definition of each bug. tests/support/injected_bugs.py reads the same files.
 constexpr auto kBugRows = std::to_array<BugRow>({
 #include "base/bug_table/api.inc"
 #include "base/bug_table/archive.inc"

@@ -9,7 +9,7 @@ import tempfile
 import time
 from pathlib import Path
 
-sys.path.append(str(Path(__file__).resolve().parents[2] / "ci/lib"))
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from harness import TIMEOUT, Failure, Node, is_free, node_environment  # noqa: E402
 
 RELEASES = Path(__file__).resolve().parent

@@ -1,6 +1,6 @@
 // lockstep-slow-link: a wire between nodes that is slower than loopback. What is sent to a port
 // goes on to another one, so many bytes a second and so much later; what does not fit on the wire
-// waits at the sender. ci/e2e/long_write_test puts nodes behind it.
+// waits at the sender. tests/e2e/requests/long_write_test puts nodes behind it.
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>

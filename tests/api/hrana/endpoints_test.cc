@@ -1,4 +1,4 @@
-// What a node that does not lead makes of Hrana requests. ci/e2e/transactions/hrana_test
+// What a node that does not lead makes of Hrana requests. tests/e2e/transactions/hrana_test
 // covers the node that owns the stream.
 #include <gtest/gtest.h>
 

@@ -43,7 +43,7 @@ std::string steps_of(const Plan& scenario) {
   return text;
 }
 
-// ci/faults/chaos_test replays the same file on real nodes.
+// tests/e2e/faults/chaos_test replays the same file on real nodes.
 Plan messages_and_points() {
   std::ostringstream text;
   text << std::ifstream(LOCKSTEP_TEST_DATA "/stories/messages_and_points.json").rdbuf();

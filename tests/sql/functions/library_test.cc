@@ -1,5 +1,5 @@
 // The added SQL functions where Django cannot be their reference: errors, limits, extensions and
-// repeated transactions. ci/e2e/clients/sql_functions_test compares their results with Django's.
+// repeated transactions. tests/e2e/clients/sql_functions_test compares their results with Django's.
 #include <gtest/gtest.h>
 #include <sqlite3.h>
 

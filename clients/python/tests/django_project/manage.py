@@ -1,4 +1,4 @@
-"""A small Django project, which ci/e2e/clients/django_*_test run against Lockstep."""
+"""A small Django project, which tests/e2e/clients/django_*_test run against Lockstep."""
 import os
 import sys
 

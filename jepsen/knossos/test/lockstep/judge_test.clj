@@ -1,5 +1,5 @@
 (ns lockstep.judge-test
-  "The same with Knossos and Elle (lein test) and with their stand-ins (ci/sim/knossos_test)."
+  "The same with Knossos and Elle (lein test) and with their stand-ins (tests/e2e/sim/knossos_test)."
   (:require [clojure.edn :as edn]
             [clojure.string :as string]
             [clojure.test :refer [deftest is testing]]
