@@ -20,21 +20,19 @@ jobs:
     container: buildpack-deps:bookworm-scm
     timeout-minutes: 30
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - name: Compare the tag with the version
         run: |
           if [[ $GITHUB_REF_NAME != "v$(ci/packaging/version)" ]]; then
             echo "The tag is $GITHUB_REF_NAME, but CMakeLists.txt has version $(ci/packaging/version)." >&2
             exit 1
           fi
-      - name: Pack SQLite and the TypeScript client
+      - name: Pack SQLite
         run: |
           ci/setup build
-          apt-get install -y --no-install-recommends node-typescript
           mkdir out
           ci/packaging/pack_sqlite "$(ci/sources --where)" out
-          clients/js/pack out
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: part-sources
           path: out
@@ -48,8 +46,8 @@ jobs:
     env:
       DEB_MAINTAINER: ${{ vars.DEB_MAINTAINER }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: part-sources
           path: build/sources
@@ -70,7 +68,7 @@ jobs:
           mkdir out
           cp build/packages/lockstep* out
           cp build/packages-arm64/*{arm64,aarch64}* out
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: part-packages
           path: out
@@ -80,8 +78,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           name: part-sources
       - name: Build the images
@@ -93,7 +91,7 @@ jobs:
           done
           mkdir out
           docker save localhost/lockstep/{lockstep,sim,chaos} | gzip >"out/lockstep-images-${GITHUB_REF_NAME#v}-amd64.tar.gz"
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: part-images
           path: out
@@ -103,15 +101,18 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: part-*
-          merge-multiple: true
-          path: out
-      - name: Write the checksums
-        working-directory: out
-        run: sha256sum -- lockstep* sqlite-source-* >SHA256SUMS
-      - uses: actions/upload-artifact@v4
+          path: parts
+      # ln fails if two parts have a file of the same name. The option merge-multiple could mix their bytes instead.
+      - name: Join the parts and write the checksums
+        run: |
+          mkdir out
+          for file in parts/*/*; do ln "$file" out; done
+          cd out
+          sha256sum -- lockstep* sqlite-source-* >SHA256SUMS
+      - uses: actions/upload-artifact@v7
         with:
           name: release
           path: out

@@ -24,10 +24,10 @@ jobs:
     container: buildpack-deps:bookworm-scm
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           submodules: true
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: |
             ~/.cache/ccache
@@ -38,7 +38,7 @@ jobs:
         run: |
           "$LOCKSTEP_DIR/ci/build" lockstep-sim
           "$LOCKSTEP_DIR/ci/examples/bundle" lockstep-sim.tar
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: lockstep-sim
           path: lockstep-sim.tar
@@ -57,13 +57,14 @@ jobs:
     env:
       SHARD: ${{ strategy.job-index }}/${{ strategy.job-total }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: lockstep-sim
       - name: Run the seeds
         run: |
           tar -xf lockstep-sim.tar
           last=$((GITHUB_RUN_NUMBER * SEEDS))
+          # shellcheck disable=SC2086 # SIM_FLAGS can hold several flags.
           lockstep-sim/run --seeds "$((last - SEEDS + 1))..$last" --shard "$SHARD" \
             --fail-fast --junit junit.xml --failures failures $SIM_FLAGS
       - name: Show the failure report in the summary
@@ -71,7 +72,7 @@ jobs:
         run: sed 's/^/    /' failures/*.txt >>"$GITHUB_STEP_SUMMARY"
       - name: Keep the results and failure reports
         if: always()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: sweep-${{ matrix.shard }}
           path: |
@@ -79,7 +80,7 @@ jobs:
             failures
       - name: Publish the JUnit results
         if: always()
-        uses: mikepenz/action-junit-report@v5
+        uses: mikepenz/action-junit-report@v6
         with:
           check_name: lockstep-sim shard ${{ matrix.shard }}
           report_paths: junit.xml
