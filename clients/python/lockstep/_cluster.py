@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from typing import Union
 from urllib.parse import unquote, urlsplit
 
+from ._clock import monotonic
 from ._errors import InterfaceError
 from ._http import NetworkError, Node, Response
 from ._identity import Identity, Reports, WrongCluster
@@ -52,7 +53,7 @@ class Backoff:
 
     def next_pause(self) -> float | None:
         """Returns the seconds to sleep before the next attempt, or None if the time is up."""
-        now = time.monotonic()
+        now = monotonic()
         if self._deadline is None:
             self._deadline = now + self.timeout
         if now >= self._deadline:
@@ -79,13 +80,13 @@ class ClusterBackoff(Backoff):
                  first_contact_timeout: float | None = None) -> None:
         super().__init__(timeout)
         self._cluster, self._first_contact_timeout = cluster, first_contact_timeout
-        self._started_at = time.monotonic()
+        self._started_at = monotonic()
         self._has_logged = False
 
     def wait(self) -> bool:
         if self._cluster.has_responded:
             return super().wait()
-        waited = time.monotonic() - self._started_at
+        waited = monotonic() - self._started_at
         limit = self._first_contact_timeout
         if limit is not None and limit <= self.timeout and waited >= limit:
             self.timeout = limit
@@ -173,7 +174,7 @@ class Cluster:
 
     def _review(self) -> None:
         """Asks every address about a provisional ID, except those that were slow to fail."""
-        old, now = self.identity.id, time.monotonic()
+        old, now = self.identity.id, monotonic()
         self.identity.review({
             node: response for node in self.nodes
             if self._next_review.get(node, now) <= now and (response := self._ask(node))})
@@ -187,13 +188,13 @@ class Cluster:
         return self._ask(node)
 
     def _ask(self, node: Node) -> Response | None:
-        started_at = time.monotonic()
+        started_at = monotonic()
         try:
             return node.ask_role(self.identity.id)
         except NetworkError as error:
             if error.is_silence:
                 self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE
-            now = time.monotonic()
+            now = monotonic()
             if now - started_at > node.timeout / _REVIEW_PAUSE_FACTOR:
                 self._next_review[node] = now + _REVIEW_PAUSE_FACTOR * (now - started_at)
             return None

@@ -14,6 +14,8 @@ from collections.abc import Sequence
 from contextlib import closing
 from pathlib import Path
 
+from ._clock import monotonic
+
 START_TIMEOUT = 60  # seconds
 ADDRESSES = ["-http-addr", "127.0.0.1:0", "-raft-addr", "127.0.0.1:0"]
 # Ends the node and removes its data when standard input has a line or is closed. That happens even
@@ -34,9 +36,10 @@ class StartError(Exception):
 
 
 def find_server() -> str | None:
-    """Looks on the PATH, and then where pip installs programs, which may not be on it."""
-    return shutil.which("lockstepd") or shutil.which("lockstepd",
-                                                     path=sysconfig.get_path("scripts"))
+    """Looks on the PATH, and then where pip installs programs: as usual, --user and --target."""
+    folders = [sysconfig.get_path("scripts"), sysconfig.get_path("scripts", f"{os.name}_user"),
+               str(Path(__file__).parents[1] / "bin")]
+    return shutil.which("lockstepd") or shutil.which("lockstepd", path=os.pathsep.join(folders))
 
 
 class Node:
@@ -57,10 +60,10 @@ class Node:
                 ["/bin/sh", "-c", SUPERVISOR, "sh", folder, program, *ADDRESSES, *flags],
                 stdin=subprocess.PIPE, stdout=output, stderr=output, start_new_session=True)
             atexit.register(self.stop)
-            deadline = time.monotonic() + START_TIMEOUT
+            deadline = monotonic() + START_TIMEOUT
             while not self._is_ready(log.read()):
                 log.seek(0)
-                if self._process.poll() is not None or time.monotonic() > deadline:
+                if self._process.poll() is not None or monotonic() > deadline:
                     text = log.read()
                     self.stop()
                     raise StartError(f"{program} did not start for the tests. Its log is:\n{text}")

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import hashlib
 import marshal
-import time
 from typing import Any, NamedTuple
 
+from ._clock import monotonic
 from ._hrana import Reply
 from ._spool import Spool
 from ._sql import Kind, Sql, Statement
@@ -48,11 +48,11 @@ class Record:
         self.requests: list[Request] = []
         self._last_rowid = last_rowid
         self._size = self._reply_bytes = 0
-        self._active_at = time.monotonic()
+        self._active_at = monotonic()
 
     @property
     def is_stale(self) -> bool:
-        return time.monotonic() - self._active_at > _IDLE_MAX
+        return monotonic() - self._active_at > _IDLE_MAX
 
     @property
     def has_only_locked(self) -> bool:
@@ -73,7 +73,7 @@ class Record:
         self.requests.append(Request(
             statements, self._last_rowid,
             seen if self._reply_bytes <= _UNHASHED_BYTES_MAX else _digest(seen)))
-        self._last_rowid, self._active_at = rowid, time.monotonic()
+        self._last_rowid, self._active_at = rowid, monotonic()
         return True
 
 

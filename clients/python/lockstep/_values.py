@@ -83,6 +83,9 @@ def _encode(value: Any, position: object) -> str:
     try:
         content = memoryview(value).tobytes()
     except TypeError:
+        # freezegun registers adapters for its subclasses of date and datetime only with sqlite3.
+        if type(value).__module__ == "freezegun.api" and isinstance(value, datetime.date):
+            return _encode(str(value), position)
         raise ProgrammingError(f"Error binding parameter {position}: "
                                f"type '{type(value).__name__}' is not supported") from None
     return f'{{"type":"blob","base64":"{binascii.b2a_base64(content, newline=False).decode()}"}}'

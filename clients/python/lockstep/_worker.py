@@ -13,10 +13,10 @@ import functools
 import os
 import queue
 import threading
-import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from ._clock import monotonic
 from ._errors import ProgrammingError
 
 T = TypeVar("T")
@@ -127,8 +127,8 @@ class Worker:
 
 @atexit.register
 def _finish() -> None:
-    workers, deadline = list(_running), time.monotonic() + _EXIT_WAIT
+    workers, deadline = list(_running), monotonic() + _EXIT_WAIT
     for worker in workers:
         worker.stop()
     for worker in workers:
-        worker._thread.join(max(0, deadline - time.monotonic()))
+        worker._thread.join(max(0, deadline - monotonic()))
