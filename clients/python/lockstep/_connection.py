@@ -18,6 +18,7 @@ from ._hrana import Result
 from ._http import NetworkError
 from ._identity import WrongCluster
 from ._limits import FUNCTION_ARG_QUERY, LIMITS, SQLITE_LIMIT_FUNCTION_ARG
+from ._read_committed import ReadCommittedStream
 from ._session import READ_LEVELS, linearizable_reads, start_tracking
 from ._sql import Sql, Statement, parse
 from ._stream import Stream
@@ -66,7 +67,7 @@ class Connection:
                                node_timeout, prefers_first=reads_in_session)
         self.row_factory: RowFactory = None
         self.text_factory: Callable[[bytes], Any] = str
-        self._stream = Stream(cluster, timeout, reads_in_session)
+        self._stream = ReadCommittedStream(cluster, timeout, reads_in_session)
         self._lock = threading.RLock()
         self._thread = threading.get_ident() if check_same_thread else None
         self._native_thread = threading.get_native_id()
