@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from typing import Union
 from urllib.parse import unquote, urlsplit
 
+from ._cancellation import is_cancelled
 from ._clock import monotonic
 from ._errors import InterfaceError
 from ._http import NetworkError, Node, Response
@@ -56,7 +57,7 @@ class Backoff:
         now = monotonic()
         if self._deadline is None:
             self._deadline = now + self.timeout
-        if now >= self._deadline:
+        if now >= self._deadline or is_cancelled():
             return None
         pause = min(self._pause * _jitter.uniform(0.5, 1), self._deadline - now)
         self._pause = min(max(2 * self._pause, 0.01), 0.5)

@@ -7,6 +7,7 @@ from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
 from . import _session
+from ._cancellation import is_cancelled, shielded
 from ._cluster import Cluster, ClusterBackoff
 from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
@@ -163,7 +164,8 @@ class Call:
                               f"{error}; check tls, ca_file, cert_file and key_file")
         if reply.code in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "TRANSACTION_ABORTED", "SQLITE_BUSY"):
             token = response.header("x-lockstep-node") if response else ""
-            cluster.report_failure(node, is_silence, token)
+            if is_silence or not is_cancelled():
+                cluster.report_failure(node, is_silence, token)
             if not reply.has_run:
                 reply.message += identity.describe_strangers()
                 self.node = None
@@ -223,6 +225,8 @@ class Call:
                 if not is_in_doubt or has_used_baton or self._revoke(key, reply):
                     return reply
             if not self.backoff.wait():
+                if is_in_doubt and is_cancelled():
+                    self._settle(key)
                 if is_in_doubt:
                     raise self._unknown(reply)
                 return reply
@@ -239,6 +243,13 @@ class Call:
         if reply.code and reply.code not in TRANSIENT_CODES | {"IDEMPOTENCY_KEY_REUSED"}:
             raise self._unknown(failure)
         return not reply.code
+
+    def _settle(self, key: bytes) -> None:
+        """Keeps a cancelled write that got no response from committing after a later call."""
+        with shielded():
+            while self.attempt(format_request(None, _EMPTY_TRANSACTION), key).code in (
+                    TRANSIENT_CODES) and self.backoff.wait():
+                self.node = None
 
     def _unknown(self, last: Reply) -> OutcomeUnknownError:
         error = OutcomeUnknownError(

@@ -5,16 +5,22 @@ query. This client sends a request in one piece and reads a header only when it 
 """
 from __future__ import annotations
 
+import contextlib
 import os
 import re
 import select
 import socket
 import ssl
+import struct
 import threading
-from collections.abc import Iterator
-from typing import NamedTuple
+from collections.abc import Callable, Iterator
+from typing import Any, NamedTuple, TypeVar
 
+from . import _cancellation
+from ._clock import monotonic
 from ._spool import Spool
+
+T = TypeVar("T")
 
 _IDLE_SOCKETS_MAX = 32
 _HEAD_BYTES_MAX = 1 << 20
@@ -22,6 +28,8 @@ _RECEIVE_BYTES = 1 << 16
 _PIECE_BYTES_MAX = 1 << 20
 # One denial may come from a node that has just started, or that has missed some messages.
 _DENIALS_BEFORE_LEAVING = 2
+# A cancelled request waits for its response for this part of node_timeout, by default for 1 s.
+_WAIT_AFTER_CANCELLATION = 1 / 3
 _OPTIONS = b"X-Lockstep-Options: identity, writer, bytes, loss, parts\r\n"
 _STATUS = re.compile(rb"http/1\.[01] ([2-5][0-9][0-9])[ \r]")
 _LENGTH = re.compile(rb"\r\ncontent-length:[ \t]*([0-9]{1,18})[ \t]*\r\n")
@@ -100,6 +108,8 @@ class Channel:
         self.is_reusable = True
         self.thread = _owning_thread()
         self.may_be_slow = False  # Silence is accepted for as long as the node proves alive.
+        self.cancellation: _cancellation.Cancellation | None = None  # It can end the request.
+        self._gives_up_at: float | None = None  # It is set once the request has been cancelled.
         self.socket = socket.create_connection((node.host, node.port), node.timeout)
         try:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
@@ -128,9 +138,45 @@ class Channel:
     def _on_silence(self, error: OSError) -> None:
         if error.errno is not None or not is_network_error(error):
             raise error
-        if not self.may_be_slow or not self._is_node_alive():
+        if not self.may_be_slow or self._gives_up_at or not self._is_node_alive():
             self._node.close_idle(self.token)
             raise socket.timeout(f"no response within {self.socket.gettimeout():g} s")
+
+    def _transfer(self, operation: Callable[[Any], T], argument: object) -> T:
+        """Calls the socket's send or recv, and meanwhile watches for a cancellation."""
+        if not self.cancellation:
+            return operation(argument)
+        silent_at = monotonic() + self._node.timeout
+        self.socket.settimeout(min(_cancellation.CHECK_INTERVAL, self._node.timeout))
+        try:
+            while True:
+                if self.cancellation.is_set:
+                    self._stop_request()
+                try:
+                    return operation(argument)
+                except socket.timeout as error:
+                    if error.errno is not None or (
+                            not self._gives_up_at and monotonic() >= silent_at):
+                        raise
+        finally:
+            self.socket.settimeout(self._node.timeout)
+
+    def _stop_request(self) -> None:
+        """Closes the sending half, upon which the server ends the statement and responds.
+
+        The response is needed if the statement had just finished: only its baton can roll back a
+        transaction that the request has begun.
+        """
+        if not self._gives_up_at:
+            self._gives_up_at = monotonic() + _WAIT_AFTER_CANCELLATION * self._node.timeout
+            self.is_reusable = False
+            with contextlib.suppress(OSError):
+                socket.socket.shutdown(self.socket, socket.SHUT_WR)  # SSLSocket's would end TLS.
+        elif monotonic() >= self._gives_up_at:
+            # Closing then resets the connection, which a proxy that ignores a half-close notices.
+            with contextlib.suppress(OSError):
+                self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            raise socket.timeout("timed out")
 
     def _is_node_alive(self) -> bool:
         """Tells a node that runs a long statement from one that is frozen or out of reach."""
@@ -148,7 +194,7 @@ class Channel:
         rest = memoryview(request)
         while rest:
             try:
-                rest = rest[self.socket.send(rest[:1 << 18]):]
+                rest = rest[self._transfer(self.socket.send, rest[:1 << 18]):]
             except socket.timeout as error:
                 self._on_silence(error)
             except (ConnectionError, ssl.SSLError):
@@ -159,7 +205,7 @@ class Channel:
     def _receive(self, may_end: bool = False) -> bytes:
         while True:
             try:
-                data = self.socket.recv(_RECEIVE_BYTES)
+                data = self._transfer(self.socket.recv, _RECEIVE_BYTES)
             except socket.timeout as error:
                 self._on_silence(error)
                 continue
@@ -317,8 +363,13 @@ class Node:
             if not is_network_error(error):
                 raise
             raise NetworkError(self, error, was_sent=False) from None
+        # Other requests are limited by node_timeout, and must find out that a node is silent.
+        cancellation = _cancellation.current.get() if may_be_slow else None
+        if cancellation and cancellation.is_set:
+            channel.socket.close()
+            raise NetworkError(self, OSError("the call was cancelled"), was_sent=False)
         try:
-            channel.may_be_slow = may_be_slow
+            channel.may_be_slow, channel.cancellation = may_be_slow, cancellation
             response = channel.exchange(request)
         except BaseException as error:
             channel.socket.close()

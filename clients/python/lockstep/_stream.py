@@ -6,9 +6,11 @@ rest never commits by itself.
 """
 from __future__ import annotations
 
+import contextlib
 import os
 from collections.abc import Callable
 
+from ._cancellation import is_cancelled, shielded
 from ._cluster import Cluster, ClusterBackoff
 from ._counters import Counters
 from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
@@ -132,6 +134,9 @@ class Stream:
         if self._failure:
             kind, code, message = self._failure
             raise server_error(code, f"{message}. Statements are refused until rollback()", kind)
+        if is_cancelled():
+            raise server_error("SQLITE_INTERRUPT", "the statement did not run, because the task "
+                               "that awaited it was cancelled")
         for observe in self.observers:
             for sql, _ in statements:
                 observe(sql)
@@ -158,7 +163,8 @@ class Stream:
             self._record = None
         call = Call(self.cluster, self.new_backoff(), None, self._cluster_id, self.reads_in_session)
         try:
-            reply = self._run(call, statements, commits, only_reads, results)
+            with shielded() if commits and self._is_open else contextlib.nullcontext():
+                reply = self._run(call, statements, commits, only_reads, results)
         except Error as error:
             if isinstance(error, OutcomeUnknownError):
                 self._replace()
@@ -332,7 +338,7 @@ class Stream:
                        f"{effect}. The last attempt failed with: {message}")
         if ends_transaction:
             self.rollback()
-        if self._has_lost_objects:
+        if self._has_lost_objects and not is_cancelled():  # A cancelled task sees no error.
             self._has_lost_objects = False
             message += f". Also, {_OBJECTS_LOST}"
         if was_in_transaction and not ends_transaction:

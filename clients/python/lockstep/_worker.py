@@ -1,21 +1,23 @@
 """The thread on which an asynchronous connection makes its blocking calls, one after another.
 
-Cancellation never interrupts a call. A commit therefore reaches its outcome with its one
-idempotency key, and whatever must follow a cancellation is queued behind the call.
+A cancellation never raises an exception in a call. It sets a flag that makes a statement fail
+early, and whatever must follow is queued behind the call. A commit ignores the flag, and so reaches
+its outcome with its one idempotency key.
 """
 from __future__ import annotations
 
 import asyncio
 import atexit
+import concurrent.futures
 import contextlib
 import contextvars
-import functools
 import os
 import queue
 import threading
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from . import _cancellation
 from ._clock import monotonic
 from ._errors import ProgrammingError
 
@@ -57,7 +59,8 @@ class Worker:
     def __init__(self, close: Callable[[], None]) -> None:
         """The thread ends with `close`, which must not refer to the owner of the worker."""
         self.is_stopped = False
-        self._close = close
+        self.closer = close
+        self._awaited = 0  # The number of calls for which a task is waiting.
         self._pid = os.getpid()
         self._jobs: queue.SimpleQueue[Callable[[], object] | None] = queue.SimpleQueue()
         self._thread = threading.Thread(target=self._run, name="lockstep", daemon=True)
@@ -82,23 +85,58 @@ class Worker:
     async def call(self, function: Callable[[], T], abort: Callable[[], None] | None = None) -> T:
         """Without `abort`, the call runs even if it is cancelled.
 
-        Otherwise a cancelled call is left out unless it has started, and `abort` runs after it.
+        Otherwise a cancelled call is left out or ended early, and `abort` runs after it.
         """
+        self._check()
+        self._awaited += 1
+        try:
+            return await self._submit(function, abort)  # type: ignore[no-any-return]
+        finally:
+            self._awaited -= 1
+
+    def call_blocking(self, function: Callable[[], T], action: str) -> T:
+        """Serves an attribute, which cannot be awaited. It blocks the event loop.
+
+        It does not wait behind another task's statement, which may itself wait for the loop.
+        """
+        self._check()
+        if self.is_current:
+            return function()
+        if self._awaited:
+            raise ProgrammingError(f"cannot {action} while another task uses the connection; do it "
+                                   "in a function that you pass to the connection's run()")
+        outcome: concurrent.futures.Future[T] = concurrent.futures.Future()
+        context = contextvars.copy_context()
+
+        def job() -> None:
+            try:
+                outcome.set_result(context.run(function))
+            except BaseException as error:
+                outcome.set_exception(error)
+        self.post(job)
+        return outcome.result()
+
+    def _check(self) -> None:
         if self._pid != os.getpid():
             raise ProgrammingError("an asynchronous connection cannot be used after a fork; open "
                                    "another in this process")
         if self.is_stopped:
             raise ProgrammingError("Cannot operate on a closed database.")
-        return await self._submit(function, abort)  # type: ignore[no-any-return]
 
     def _submit(self, function: Callable[[], object], abort: Callable[[], None] | None) -> _Outcome:
         loop, context = asyncio.get_running_loop(), contextvars.copy_context()
         outcome = _Outcome(loop=loop)
-        if abort:
-            outcome.on_cancel = functools.partial(self.post, abort)
+        cancellation = _cancellation.Cancellation()
+        context.run(_cancellation.current.set, cancellation if abort else None)
+
+        def cancel() -> None:
+            if abort:
+                cancellation.is_set = True
+                self.post(abort)
+        outcome.on_cancel = cancel
 
         def job() -> None:
-            if abort and outcome.cancelled():
+            if cancellation.is_set:
                 return
             try:
                 result = context.run(function)
@@ -113,13 +151,13 @@ class Worker:
         """Closes after the queued calls, without waiting. A finalizer may call it."""
         if not self.is_stopped:
             self.is_stopped = True
-            self._jobs.put(self._close)
+            self._jobs.put(self.closer)
             self._jobs.put(None)
 
     async def close(self) -> None:
         """Like stop(), but the first call waits."""
         if not self.is_stopped and self._pid == os.getpid():
-            closed = self._submit(self._close, None)
+            closed = self._submit(self.closer, None)
             self.is_stopped = True
             self._jobs.put(None)
             await closed

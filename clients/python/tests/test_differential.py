@@ -1,5 +1,6 @@
 """Runs generated programs with the sqlite3 module and with ours, and compares every step.
 
+The programs run through the blocking module and through lockstep.aio.
 They need a cluster without faults. LOCKSTEP_TEST_SEEDS sets the number of programs of each kind.
 """
 import os
@@ -8,9 +9,10 @@ import re
 import sqlite3
 import tempfile
 
+import awaited
 import lockstep
 import programs
-from support import USER_TABLES, ClusterTest
+from support import OPTIONS, URLS, USER_TABLES, ClusterTest
 
 SEEDS = range(int(os.environ.get("LOCKSTEP_TEST_SEEDS", "10")))
 STEPS = 80
@@ -48,14 +50,20 @@ class Session:
 
 
 class Differential(ClusterTest):
-    def run_program(self, seed, connections):
+    def connect_with_aio(self, **options):
+        connection = awaited.connect(URLS, **OPTIONS | options)
+        self.closers.append(connection.close)
+        return connection
+
+    def run_program(self, seed, connections, is_async=False):
+        connect = self.connect_with_aio if is_async else self.connect
         chance = random.Random(seed)
         with tempfile.TemporaryDirectory() as folder:
             def connect_both(**options):
                 theirs = sqlite3.connect(f"{folder}/db", **options)
                 self.closers.append(theirs.close)
                 theirs.executescript("PRAGMA journal_mode = WAL; PRAGMA synchronous = OFF")
-                return Session(sqlite3, theirs), Session(lockstep, self.connect(**options))
+                return Session(sqlite3, theirs), Session(lockstep, connect(**options))
 
             def compare(pair, step):
                 history.append(f"{pairs.index(pair)}: {step}")
@@ -68,7 +76,8 @@ class Differential(ClusterTest):
             compare(pairs[0], f"db.executescript({programs.SCHEMA + '; PRAGMA user_version = 0'!r})"
                               " and None")
             for pair, template in self.choose_steps(chance, pairs[1:]):
-                compare(pair, programs.fill(template, chance))
+                if not (is_async and any(part in template for part in awaited.MISSING)):
+                    compare(pair, programs.fill(template, chance))
             for pair in pairs[1:]:
                 for step in ["db.commit()"] * chance.randrange(2) + programs.CLOSING:
                     compare(pair, step)
@@ -96,6 +105,11 @@ class Differential(ClusterTest):
     def test_programs_with_two_connections(self):
         for seed in SEEDS:
             self.run_program(-1 - seed, 2)
+
+    def test_programs_through_aio(self):
+        for seed in SEEDS:
+            self.run_program(seed, 1, is_async=True)
+            self.run_program(-1 - seed, 2, is_async=True)
 
     def test_each_member_of_sqlite3_is_compared_or_refused(self):
         connection = self.connect()

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import sys
+import types
 from collections.abc import Awaitable, Callable
 from typing import Any, TypeVar
 
@@ -16,6 +17,9 @@ from sqlalchemy.ext.asyncio import AsyncConnection, AsyncEngine, AsyncSession, a
 from sqlalchemy.pool import AsyncAdaptedQueuePool
 from sqlalchemy.util import await_only, greenlet_spawn
 
+import lockstep
+
+from .. import aio
 from .._cluster import TIMEOUT
 from .._cursor import Cursor
 from .._worker import Worker
@@ -84,6 +88,32 @@ class _Connection(ListenedConnection):
         super().__init__(*arguments, **options)
         self._worker = Worker(functools.partial(self._stream.rollback, closes=True))
 
+    @classmethod
+    def adopt(cls, driver: object) -> _Connection:
+        """Takes over a connection of lockstep.aio, with its thread, settings and transaction."""
+        if not isinstance(driver, aio.Connection) or (
+                type(driver._blocking) is not lockstep.Connection):
+            raise lockstep.InterfaceError(
+                "async_creator must return a new connection of lockstep.aio.connect(), without "
+                f"the option factory, but it returned {driver!r}")
+        connection: Any = driver._blocking
+        connection.__class__ = cls
+        # From now on the thread ends with `connection`, so it must not keep that alive.
+        driver._finalizer.detach()
+        driver._worker.closer = functools.partial(connection._stream.rollback, closes=True)
+        connection._worker, connection.driver_connection = driver._worker, driver
+        return connection  # type: ignore[no-any-return]
+
+    @functools.cached_property
+    def driver_connection(self) -> aio.Connection:
+        """The same connection with the methods of lockstep.aio."""
+        return aio.Connection(self, self._worker)
+
+    def run_async(self, function: Callable[[aio.Connection], Awaitable[T]]) -> T:
+        """Lets a listener await a coroutine of `driver_connection`."""
+        result: T = await_only(function(self.driver_connection))
+        return result
+
     def cursor(self, factory: Any = _Cursor) -> Any:
         return super().cursor(factory)
 
@@ -130,6 +160,19 @@ class _Connection(ListenedConnection):
     __del__ = terminate
 
 
+class _Module(types.ModuleType):
+    """Is the package lockstep, except that SQLAlchemy 2.0 can pass it an async_creator."""
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(lockstep, name)
+
+    def connect(self, *arguments: Any, async_creator_fn: Callable[[], Awaitable[Any]] | None = None,
+                **options: Any) -> lockstep.Connection:
+        if async_creator_fn:
+            return _Connection.adopt(await_only(async_creator_fn()))
+        return lockstep.connect(*arguments, **options)
+
+
 class _ExecutionContext(SQLiteExecutionContext):
     def create_server_side_cursor(self) -> Any:
         """stream() needs this. Every cursor decodes its rows only as they are fetched."""
@@ -142,7 +185,12 @@ class AsyncLockstepDialect(LockstepDialect):
     supports_server_side_cursors = True
     supports_statement_cache = True
     execution_ctx_cls = _ExecutionContext
-    import_dbapi = LockstepDialect.import_dbapi  # SQLAlchemy 2.0 does not look in base classes.
+
+    @classmethod
+    def import_dbapi(cls) -> types.ModuleType:
+        return _Module("lockstep")
+
+    dbapi = import_dbapi  # This is the method's name in SQLAlchemy 1.4.
 
     @classmethod
     def get_pool_class(cls, url: Any) -> Any:
@@ -151,6 +199,9 @@ class AsyncLockstepDialect(LockstepDialect):
     def create_connect_args(self, url: Any) -> tuple[list[Any], dict[str, Any]]:
         arguments, options = super().create_connect_args(url)
         return arguments, options | {"factory": _Connection}
+
+    def get_driver_connection(self, connection: Any) -> Any:
+        return connection.driver_connection
 
     def do_terminate(self, pooled: Any) -> None:
         getattr(pooled, "dbapi_connection", pooled).terminate()
