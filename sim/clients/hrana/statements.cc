@@ -41,7 +41,7 @@ Drafts SqlGenerator::schema() {
   Drafts all;
   for (const char* table :
        {"hr_accounts(id INTEGER PRIMARY KEY, balance INT NOT NULL CHECK(balance >= 0), op INT)",
-        "hr_bookings(id INTEGER PRIMARY KEY AUTOINCREMENT, seat INT NOT NULL, op INT)",
+        "hr_bookings(id INTEGER PRIMARY KEY AUTOINCREMENT, seat INT NOT NULL, op INT) STRICT",
         "hr_items(id INTEGER PRIMARY KEY, code TEXT NOT NULL UNIQUE, value, op INT)",
         ("hr_lines(id INTEGER PRIMARY KEY, item INT REFERENCES hr_items ON DELETE CASCADE, "
          "account INT REFERENCES hr_accounts DEFERRABLE INITIALLY DEFERRED, op INT)"),
@@ -177,8 +177,14 @@ Draft SqlGenerator::failing_statement() {
       return writing("INSERT INTO hr_bookings VALUES('one', 1, ?)", {tag()});
     case 8:
       return {.role = Role::release, .sql = "RELEASE unknown"};
-    default:
-      return writing("INSERT INTO hr_bookings(seat, op) VALUES(1, ?), (NULL, 0)", {tag()});
+    default: {
+      // SQLite keeps the first row of the second form inside a transaction, and not outside.
+      const std::int64_t op = tag();
+      return writing(op % 2 == 0
+                         ? "INSERT INTO hr_bookings(seat, op) VALUES(1, ?), (NULL, 0)"
+                         : "INSERT OR IGNORE INTO hr_bookings(seat, op) VALUES(1, ?), ('two', 0)",
+                     {op});
+    }
   }
 }
 

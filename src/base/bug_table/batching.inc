@@ -6,6 +6,8 @@
  "a statement in a batch runs without its stream's foreign_keys and other PRAGMAs"},
 {"batched_rollback_ignored",
  "a statement that rolls back takes the earlier writes of its batch with it"},
+{"failed_write_stays_shared",
+ "a write that violates a constraint in a shared transaction keeps the rows before the error"},
 {"batched_key_not_stored", "a statement in a batch commits without its idempotency key"},
 {"batched_receipt_omitted",
  "a statement in a batch has no receipt, so it runs again when its reply is lost"},

@@ -47,6 +47,15 @@ std::uint64_t bytes_of_outcome(StreamProgress& progress) {
   return bytes;
 }
 
+// How far a batch had come when its open transaction began.
+struct Totals {
+  std::size_t requests = 0;
+  std::size_t key_rows = 0;
+  std::uint64_t result_bytes = 0;
+  std::uint64_t keyed_bytes = 0;
+  std::uint64_t stream_bytes = 0;
+};
+
 // The result of a request that was undone because it exceeds the disk quota.
 CommandResult over_quota(std::string_view request, const std::string& text) {
   const auto command = wire::decode_command(request);
@@ -191,8 +200,8 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
                                    ExecutedBatch& out) {
   std::vector<CommandResult>& results = out.results;
   results.reserve(requests.size());
-  std::size_t shared_from = 0;  // The first request of the open transaction.
-  std::size_t alone_until = 0;
+  Totals before_transaction;
+  std::vector<bool> runs_alone(requests.size());
   std::uint64_t keyed_bytes = 0;
   std::uint64_t stream_bytes = 0;
   while (results.size() < requests.size()) {
@@ -216,15 +225,20 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     if (settings != nullptr && settings->foreign_keys)
       command->foreign_keys = settings->foreign_keys;
     const bool has_key = !(statement != nullptr ? statement->key : command->key).empty();
-    bool shares = at >= alone_until && (requests.size() > 1 || command->statements.size() > 1 ||
-                                        has_key || captures_changes());
+    bool shares = !runs_alone[at] && (requests.size() > 1 || command->statements.size() > 1 ||
+                                      has_key || captures_changes());
     if (shares) {
       TRY_ASSIGN(shares, session_->can_share(*command));
     }
     TRY(settings != nullptr
             ? session_->prepare_for(*command, shares, batch_.room, settings->pragmas)
             : session_->prepare_for(*command, shares, batch_.room));
-    if (!session_->in_transaction()) shared_from = at;
+    if (!session_->in_transaction())
+      before_transaction = {.requests = at,
+                            .key_rows = batch_.key_rows.size(),
+                            .result_bytes = out.result_bytes,
+                            .keyed_bytes = keyed_bytes,
+                            .stream_bytes = stream_bytes};
     const bool is_measured =
         requests.size() > 1 && !is_load && !LOCKSTEP_BUG(large_request_shares_commit);
     if (is_measured) TRY(session_->request_size().begin(shares, counted_batches_ > 0));
@@ -232,8 +246,15 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
                session_->run(requests[at], *command, shares, is_first_try && at > 0, batch_));
     TRY_ASSIGN(const bool is_large, is_measured ? session_->request_size().end() : false);
     if (!result) {
-      results.resize(shared_from);
-      alone_until = at + 1;
+      // The earlier requests of the undone transaction share a new one, which commits before this
+      // request runs again.
+      CHECK(!runs_alone[at]);
+      runs_alone[at] = true;
+      results.resize(before_transaction.requests);
+      batch_.key_rows.resize(before_transaction.key_rows);
+      out.result_bytes = before_transaction.result_bytes;
+      keyed_bytes = before_transaction.keyed_bytes;
+      stream_bytes = before_transaction.stream_bytes;
       continue;
     }
     // The pages of a commit cannot tell its requests apart, so a large one could not be undone

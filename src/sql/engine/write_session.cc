@@ -190,7 +190,7 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
 Status WriteSession::undo_shared() {
   if (in_transaction()) TRY(connection_->run(HostSql::rollback));
   TRY(connection_->check_rolled_back());
-  runner_->forget_schema();
+  runner_->forget_undone_schema();
   set_counters(connection_->handle(), counters_at_begin_);
   return {};
 }

@@ -58,18 +58,15 @@ Result<std::optional<CommandResult>> WriteSession::run_batched(const WriteReques
     return fail(kNeedsHold, "the statement has changed its connection");
   const bool rolled_back = runner_->take_rolled_back();
   batch.rolled_back = batch.rolled_back || rolled_back;
-  const auto* const error = std::get_if<SqlError>(&outcome.result.outcome);
-  const bool is_ok_or_constraint = error == nullptr || is_constraint_error(*error);
-  // Inside a transaction, SQLite undoes just the statement only for a failed constraint.
-  if (shares && (!in_transaction() || (rolled_back && !is_ok_or_constraint)) &&
-      !LOCKSTEP_BUG(batched_rollback_ignored)) {
+  if (shares && runner_->needs_alone() && !LOCKSTEP_BUG(batched_rollback_ignored)) {
     LOCKSTEP_DEFENCE(batched_statement_rolled_back);
     batch.rolled_back = true;
     TRY(undo_shared());
     return std::nullopt;
   }
   if (!in_transaction()) TRY(connection_->check_rolled_back());
-  if (statement.is_observed && is_ok_or_constraint)
+  const auto* const error = std::get_if<SqlError>(&outcome.result.outcome);
+  if (statement.is_observed && (error == nullptr || is_constraint_error(*error)))
     progress.observed.push_back(
         {.command = std::string(request.command), .keys = std::move(trace.keys)});
   progress.executed.push_back({.outcome = std::move(outcome)});

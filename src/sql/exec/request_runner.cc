@@ -67,6 +67,7 @@ RequestRunner::~RequestRunner() {}
 void RequestRunner::forget_schema() {
   cache_.clear();
   schema_facts_.reset();
+  if (connection_.in_transaction()) has_uncommitted_schema_ = true;
   if (observer_ != nullptr) observer_->forget_schema();
 }
 
@@ -82,7 +83,9 @@ Result<bool> RequestRunner::can_share(const wire::Command& command, bool foreign
       !std::ranges::all_of(command.statements, is_one_row_statement))
     return false;
   TRY_ASSIGN(const SchemaFacts facts, schema_facts());
-  return !facts.virtual_tables && !(foreign_keys && facts.deferred_constraints);
+  // If a foreign key names the node's tables, storing a key commits in the middle of a request.
+  return !facts.virtual_tables &&
+         !(foreign_keys && (facts.deferred_constraints || facts.names_keys));
 }
 
 Result<bool> RequestRunner::schema_names_keys() {
@@ -303,9 +306,12 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
   update_schema_after(statement.word(), !error.empty());
   if (!error.empty() || statement.word() == "rollback") rolled_back_ = true;
   if (!error.empty()) {
-    // Inside a transaction, SQLite undoes just the statement only for a failed constraint.
-    const bool is_undone = (code & 0xff) == SQLITE_CONSTRAINT && connection_.in_transaction();
-    if (is_shared_ && !is_undone) needs_alone_ = true;
+    // The error does not say which of the statement's changes SQLite has kept. Inside a transaction
+    // it keeps half of an UPDATE that meets a wrong type in a STRICT table, and alone it keeps
+    // none.
+    const bool stays_shared = LOCKSTEP_BUG(failed_write_stays_shared) &&
+                              (code & 0xff) == SQLITE_CONSTRAINT && connection_.in_transaction();
+    if (is_shared_ && !stays_shared) needs_alone_ = true;
     return StatementResult{.outcome = SqlError{.text = std::move(error),
                                                .rows_wanted = wants_rows,
                                                .code = code == SQLITE_ROW ? SQLITE_TOOBIG : code}};

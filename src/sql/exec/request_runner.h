@@ -2,7 +2,8 @@
 //
 // A request normally runs in autocommit mode, exactly as on a plain SQLite connection. To save a
 // commit each, requests that only insert, update and delete rows may instead share an open
-// transaction. If that could make a difference, the caller is told to run the request again alone.
+// transaction. If that could make a difference, as it does for every statement that fails while it
+// runs, the caller is told to run the request again alone.
 #pragma once
 
 #include <cstdint>
@@ -72,6 +73,9 @@ class RequestRunner {
   // Runs a statement of a stream (sql/stream.h), which may begin or end a transaction.
   Result<StatementOutcome> run_for_stream(const wire::Command& command, StreamMode mode,
                                           StreamState& state);
+  // After run_for_stream() in a shared transaction: whether the caller must roll that transaction
+  // back, if it is still open, and run the statement again alone.
+  [[nodiscard]] bool needs_alone() const { return needs_alone_ || !connection_.in_transaction(); }
   // From now on every statement generates rowids above these, which are sorted by table. Null means
   // none. `highest` must stay valid until the next call.
   void reserve_keys(const GeneratedKeys* highest) { reserved_keys_ = highest; }
