@@ -1,6 +1,8 @@
 # tests/ROOM/*_test.cc become one program test_ROOM. Rooms below host/ are tested in their simulation flavour.
 include(GoogleTest)
 set(CMAKE_UNITY_BUILD OFF)
+# What tests/e2e/sim/asan_unit runs.
+add_custom_target(sanitized_tests)
 
 function(lockstep_tests room)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/*.cc)
@@ -12,6 +14,9 @@ function(lockstep_tests room)
     return()
   endif()
   add_executable(test_${room} ${sources})
+  if(NOT room MATCHES "^(sim|node)$")
+    add_dependencies(sanitized_tests test_${room})
+  endif()
   target_link_libraries(test_${room} PRIVATE ${ARGN} GTest::gtest GTest::gtest_main ${RAPIDCHECK})
   # In a batch, each file of tests has a namespace of its own; compiled alone, one without a name.
   set_target_properties(test_${room} PROPERTIES UNITY_BUILD ${LOCKSTEP_UNITY} UNITY_BUILD_MODE GROUP
@@ -41,7 +46,7 @@ function(lockstep_tests room)
   # Properties draw the same cases each time here, so that one commit has one verdict; run by itself, a
   # test program draws others.
   gtest_discover_tests(test_${room} TEST_PREFIX ${room}. DISCOVERY_MODE PRE_TEST
-                       PROPERTIES LABELS unit TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
+                       PROPERTIES LABELS unit PROCESSORS 2 TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
 lockstep_tests(base lockstep_base_sim)

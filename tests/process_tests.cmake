@@ -12,20 +12,26 @@ endif()
 set(runs_alone "^chaos\\." "^(asan|tsan)\\.load" "^deploy\\.(image|image_parts|kubernetes|package)$" "^docs\\.readme"
     "^cluster\\.(auth|endless_write|hostile_http|hostile_peer|long_write|overlapping_reads|rolling_restart)$")
 list(JOIN runs_alone "|" runs_alone)
-# These keep every core busy.
+# ci/test gives CTest two slots for each core. A test that mostly waits takes one. These keep one core busy, and take
+# two, like the unit tests.
+set(uses_one_core "^(fuzz|hashes|checkers|sim)\\.")
+# These keep every core busy, and leave one slot for a test that waits.
+math(EXPR all_but_one_slot "2 * ${jobs} - 1")
 set(uses_all_cores "^(sweep|mutation)\\.|^asan\\.(unit|sweep)$|^sim\\.(marathon|ageing)$")
 
 # lockstep_ci_test(NAME MINUTES COMMAND...): the command lies below the root of the tree.
 function(lockstep_ci_test name minutes command)
   math(EXPR seconds "${minutes} * 60")
-  add_test(NAME ci.${name} COMMAND ${CMAKE_SOURCE_DIR}/${command} ${ARGN} CONFIGURATIONS ci
-           WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
+  add_test(NAME ci.${name} COMMAND ${CMAKE_SOURCE_DIR}/tests/support/timed ${name} ${CMAKE_SOURCE_DIR}/${command} ${ARGN}
+           CONFIGURATIONS ci WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
   string(REGEX MATCH "^[a-z]+" section ${name})
   set_tests_properties(ci.${name} PROPERTIES TIMEOUT ${seconds} LABELS ${section})
   if(name MATCHES "${runs_alone}")
     set_tests_properties(ci.${name} PROPERTIES RUN_SERIAL TRUE)
   elseif(name MATCHES "${uses_all_cores}")
-    set_tests_properties(ci.${name} PROPERTIES PROCESSORS ${jobs})
+    set_tests_properties(ci.${name} PROPERTIES PROCESSORS ${all_but_one_slot})
+  elseif(name MATCHES "${uses_one_core}")
+    set_tests_properties(ci.${name} PROPERTIES PROCESSORS 2)
   elseif(name MATCHES "^releases\\.|^cluster\\.(upgrade|record_release)$")
     # The fixtures of earlier releases name their members' ports.
     set_tests_properties(ci.${name} PROPERTIES RESOURCE_LOCK fixture_ports)
