@@ -1,0 +1,157 @@
+"""The nodes that one client uses, and the steps that act on them. They outlast a scenario."""
+import signal
+import threading
+from pathlib import Path
+
+from harness import Cluster, Failure, Json, Node, wait_until
+from hrana import Stream
+
+# With this idle timeout, a transaction that a client leaves open fails its scenario.
+FLAGS = ["-transaction-idle-timeout=10m"]
+# A client may be unable to reach its transaction on a failed node.
+CLUSTER_FLAGS = ["-transaction-idle-timeout=2s", "-raft-heartbeat-timeout=500ms"]
+TABLES = "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite%'"
+
+
+def load_schema(node: Node, schema: list[str]) -> bool:
+    """Returns false if that has failed, as it can during an election."""
+    if isinstance(tables := node.rows(TABLES), str):
+        return False
+    try:
+        node.execute(*(f"DROP TABLE {name}" for name, in tables), *schema)
+    except Failure:
+        return False
+    return True
+
+
+class Nodes:
+    def __init__(self, folder: Path, size: int, schema: list[str], patience: float) -> None:
+        self._schema, self._patience = schema, patience
+        self.cluster = Cluster(folder, *(FLAGS if size == 1 else CLUSTER_FLAGS), size=size)
+        self._stranger = Node(folder / "stranger")
+        self._frozen: list[Node] = []
+        self._settings: list[str] = []
+        self._rivals: list[threading.Thread] = []
+        self._has_flags = False
+        self._is_over = threading.Event()
+
+    def close(self) -> None:
+        self.cluster.kill()
+        self._stranger.kill()
+
+    def reset(self, after_failure: bool) -> None:
+        """After a failure the nodes are restarted, because they may still run a statement."""
+        self._is_over.set()
+        if self._has_flags or after_failure:
+            self.cluster.kill()
+        self._has_flags = False
+        self._is_over = threading.Event()
+        self.heal()
+        while self._settings:
+            self.node.call("/settings", {self._settings.pop(): False})
+        wait_until(lambda: load_schema(self.node, self._schema), "the schema")
+
+    @property
+    def node(self) -> Node:
+        """A node that responds."""
+        return next(node for node in self.cluster if node.is_running() and node not in self._frozen)
+
+    def stranger(self) -> Node:
+        """Returns the only node of another cluster with the same schema."""
+        if not self._stranger.is_running():
+            self._stranger.start().ready().execute(*self._schema)
+        return self._stranger
+
+    def _find(self, role: str) -> Node:
+        leader = self.cluster.leader()
+        return self.cluster[{"leader": leader, "follower": leader % 3 + 1, "node": 1}[role]]
+
+    def kill(self, role: str) -> None:
+        self._find(role).kill()
+
+    def stop(self, role: str) -> None:
+        self._find(role).stop()
+
+    def freeze(self, role: str) -> None:
+        self._frozen.append(self._find(role))
+        self._frozen[-1].send_signal(signal.SIGSTOP)
+
+    def heal(self, _: str = "") -> None:
+        while self._frozen:
+            self._frozen.pop().send_signal(signal.SIGCONT)
+        if stopped := set(self.cluster.nodes) - set(self.cluster.running()):
+            self.cluster.start(*stopped)
+
+    def restart(self, flags: str) -> None:
+        self._has_flags |= bool(flags)
+        self.cluster[1].start(*FLAGS, *flags.split()).ready()
+
+    def setting(self, name: str) -> None:
+        self._settings.append(name)
+        self.node.call("/settings", {name: True})
+
+    def other(self, sql: str) -> None:
+        self.node.execute(sql)
+
+    def committed(self, sql: str) -> object:
+        def read() -> list[object]:
+            rows = self.node.rows(sql)
+            return [] if isinstance(rows, str) else [rows]
+        return wait_until(read, f"a result of {sql}", self._patience)[0]
+
+    def foreign(self, sql: str) -> object:
+        return self.stranger().rows(sql)
+
+    def statements(self) -> list[Json]:
+        """The leader's running and waiting statements, and the transaction that has the writer."""
+        listed: list[Json] = self.node.json("/statements")["statements"]
+        return listed
+
+    def cpu_ticks(self) -> int:
+        process = self.node.process
+        assert process
+        return int(Path(f"/proc/{process.pid}/stat").read_text().split()[13])
+
+    def is_waiting(self) -> bool:
+        return any(each["state"] == "waiting" for each in self.statements())
+
+    def abort(self, _: str) -> None:
+        holder, = self.statements()
+        self.node.call(f"/statements/{holder['id']}", method="DELETE")
+
+    def lock(self, _: str) -> None:
+        self._holder = Stream(self.node)
+        self._holder.run("BEGIN EXCLUSIVE")
+
+    def unlock(self, _: str) -> None:
+        self._holder.run("ROLLBACK")
+
+    def rival(self, sql: str) -> None:
+        """Starts a transaction that commits `sql` once another write waits for it.
+
+        Returns when it has the writer or waits for it. So it commits between the reads and the
+        first write of the request that follows, unless that request has locked first.
+        """
+        node, is_over, has_written = self.node, self._is_over, threading.Event()
+
+        def compete() -> None:
+            stream = Stream(node)
+            try:
+                stream.run("BEGIN EXCLUSIVE", sql)
+                has_written.set()
+                while not is_over.wait(0.02) and not self.is_waiting():
+                    pass
+                stream.run("COMMIT")
+            except Exception:
+                if not is_over.is_set():  # Otherwise the node may have been killed.
+                    raise
+        self._rivals.append(threading.Thread(target=compete, daemon=True))
+        self._rivals[-1].start()
+        wait_until(lambda: has_written.wait(0.02) or (
+            len(self.statements()) > 1 and not has_written.is_set() and self.is_waiting()),
+            "the rival", self._patience)
+
+    def end_rivals(self) -> None:
+        self._is_over.set()
+        while self._rivals:
+            self._rivals.pop().join(self._patience)
