@@ -32,7 +32,7 @@ class Nodes:
         self._frozen: list[Node] = []
         self._settings: list[str] = []
         self._rivals: list[threading.Thread] = []
-        self._has_flags = False
+        self._has_flags = self.has_used_stranger = False
         self._is_over = threading.Event()
 
     def close(self) -> None:
@@ -44,7 +44,7 @@ class Nodes:
         self._is_over.set()
         if self._has_flags or after_failure:
             self.cluster.kill()
-        self._has_flags = False
+        self._has_flags = self.has_used_stranger = False
         self._is_over = threading.Event()
         self.heal()
         while self._settings:
@@ -59,7 +59,10 @@ class Nodes:
     def stranger(self) -> Node:
         """Returns the only node of another cluster with the same schema."""
         if not self._stranger.is_running():
-            self._stranger.start().ready().execute(*self._schema)
+            self._stranger.start().ready()
+        if not self.has_used_stranger:
+            self.has_used_stranger = True
+            wait_until(lambda: load_schema(self._stranger, self._schema), "the schema")
         return self._stranger
 
     def _find(self, role: str) -> Node:
@@ -67,7 +70,7 @@ class Nodes:
         return self.cluster[{"leader": leader, "follower": leader % 3 + 1, "node": 1}[role]]
 
     def kill(self, role: str) -> None:
-        self._find(role).kill()
+        (self.cluster if role == "all" else self._find(role)).kill()
 
     def stop(self, role: str) -> None:
         self._find(role).stop()

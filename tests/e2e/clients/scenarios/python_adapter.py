@@ -8,7 +8,7 @@ from typing import Any
 
 import lockstep
 
-logging.getLogger("lockstep").setLevel(logging.ERROR)
+logging.disable()
 
 
 def connect_options(options: dict[str, Any]) -> dict[str, Any]:

@@ -26,7 +26,8 @@ class Reference:
         self._db = self._open()
 
     def _open(self) -> sqlite3.Connection:
-        connection = sqlite3.connect(self._path, timeout=0, isolation_level=None)
+        connection = sqlite3.connect(self._path, timeout=0, isolation_level=None,
+                                     cached_statements=0)
         connection.execute("PRAGMA synchronous = OFF")
         return connection
 

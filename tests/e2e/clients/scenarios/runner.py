@@ -113,7 +113,7 @@ class Runner:
 
     def do_redirect(self, target: str) -> None:
         for relay, node in zip(self._relays, self._nodes.cluster):
-            relay.redirect({"stranger": self._nodes.stranger(), "back": node}[target].http)
+            relay.redirect((self._nodes.stranger() if target == "stranger" else node).http)
 
     def do_hide(self, _: str) -> None:
         self._rules.hides_messages = True

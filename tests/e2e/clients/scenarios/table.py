@@ -106,8 +106,8 @@ def expand(entry: Json, terms: dict[str, str]) -> Iterator[Scenario]:
                        entry.get("new_server", False), skips)
 
 
-def read_table(path: Path) -> tuple[list[str], list[Scenario]]:
-    """Returns the statements that create the schema, and the scenarios."""
+def read_table(path: Path) -> tuple[list[str], list[Scenario], Json]:
+    """Returns the statements that create the schema, the scenarios, and the generator's input."""
     table: dict[str, Any] = tomllib.loads(path.read_text())
-    return table["schema"], [scenario for entry in table["scenario"]
-                             for scenario in expand(entry, table["terms"])]
+    scenarios = [each for entry in table["scenario"] for each in expand(entry, table["terms"])]
+    return table["schema"], scenarios, table["generated"]

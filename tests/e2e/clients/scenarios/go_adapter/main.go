@@ -32,15 +32,24 @@ func current() target {
 	return conn
 }
 
-func connect(ctx context.Context, options map[string]any) (err error) {
+// connect sends no request, as in the other clients.
+func connect(options map[string]any) (err error) {
 	dsn := fmt.Sprintf("%v?timeout=%vs&node_timeout=%vs", options["addresses"], options["timeout"], options["node_timeout"])
 	if options["foreign_keys"] == true {
 		dsn += "&foreign_keys=on"
 	}
-	if db, err = sql.Open("lockstep", dsn); err == nil {
-		conn, err = db.Conn(ctx)
-	}
+	conn = nil
+	db, err = sql.Open("lockstep", dsn)
 	return err
+}
+
+func disconnect() error {
+	err := end((*sql.Tx).Rollback)
+	if conn != nil {
+		err = errors.Join(err, conn.Close())
+	}
+	conn = nil
+	return errors.Join(err, db.Close())
 }
 
 func query(ctx context.Context, on target, text string) (any, error) {
@@ -82,12 +91,18 @@ func end(how func(*sql.Tx) error) error {
 }
 
 func run(ctx context.Context, command string, argument any) (value any, err error) {
+	switch {
+	case command == "connect":
+		return nil, connect(argument.(map[string]any))
+	case command == "close":
+		return nil, disconnect()
+	case conn == nil:
+		if conn, err = db.Conn(ctx); err != nil {
+			return nil, err
+		}
+	}
 	text, _ := argument.(string)
 	switch command {
-	case "connect":
-		return nil, connect(ctx, argument.(map[string]any))
-	case "close":
-		return nil, errors.Join(end((*sql.Tx).Rollback), conn.Close(), db.Close())
 	case "sql":
 		return query(ctx, current(), text)
 	case "key", "script":
