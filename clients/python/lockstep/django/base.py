@@ -50,11 +50,13 @@ class DatabaseWrapper(base.DatabaseWrapper):
     _is_simulated = False
     _is_guarded = False
     _has_paused_faults = False
+    _is_read_committed = False
     _begins_exclusively = False
     _mirror: Optional[Mirror] = None
 
     def get_connection_params(self) -> dict[str, Any]:
         self.transaction_mode = options.transaction_mode(self.settings_dict)
+        self._is_read_committed = options.is_read_committed(self.settings_dict)
         return {**options.connect_arguments(self.settings_dict),
                 "detect_types": lockstep.PARSE_DECLTYPES | lockstep.PARSE_COLNAMES,
                 "check_same_thread": False}  # Django has its own check.
@@ -113,8 +115,14 @@ class DatabaseWrapper(base.DatabaseWrapper):
         """The next outermost atomic block uses BEGIN EXCLUSIVE, and so cannot conflict."""
         self._begins_exclusively = True
 
+    def make_serializable(self) -> None:
+        """With READ COMMITTED, begins the open transaction now, so that reads belong to it."""
+        with self.wrap_database_errors:
+            self.connection._stream.begin_now()
+
     def _start_transaction_under_autocommit(self) -> None:
         mode = "EXCLUSIVE" if self._begins_exclusively else self.transaction_mode
+        is_postponed = self._is_read_committed and not self._begins_exclusively
         self._begins_exclusively = False
         if self._is_simulated and simulator.is_called_by_runner():
             simulator.allow_faults(False)
@@ -122,8 +130,17 @@ class DatabaseWrapper(base.DatabaseWrapper):
         if self._mirror:
             with self.wrap_database_errors:
                 self._mirror.begin(self.connection)
+        elif is_postponed:
+            self.cursor().execute("BEGIN")  # This sends nothing, but Django's query log has it.
+            self.connection._stream.begin_at_first_write(mode or "")
         else:
             self.cursor().execute(f"BEGIN {mode or ''}".rstrip())
+
+    def _savepoint(self, sid: str) -> None:
+        """With autocommit off, an atomic block is only a savepoint, whose release would commit."""
+        if self._is_read_committed and not self._mirror and not self.connection.in_transaction:
+            self.connection._stream.begin_at_first_write(self.transaction_mode or "")
+        super()._savepoint(sid)
 
     def _commit(self) -> None:
         self._end_mirror(commits=True)

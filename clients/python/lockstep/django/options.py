@@ -8,9 +8,9 @@ Settings = dict[str, Any]
 
 TLS_OPTIONS = ("tls", "ca_file", "cert_file", "key_file")
 CONNECT_OPTIONS = (*TLS_OPTIONS, "timeout", "node_timeout", "read_level")
-SQLITE_OPTIONS = ("init_command", "transaction_mode")
+SQLITE_OPTIONS = ("init_command", "transaction_mode", "isolation_level")
 # These configure Python's sqlite3 module, and may be left over from a file.
-IGNORED_OPTIONS = ("cached_statements", "check_same_thread", "isolation_level", "uri")
+IGNORED_OPTIONS = ("cached_statements", "check_same_thread", "uri")
 TRANSACTION_MODES = ("DEFERRED", "IMMEDIATE", "EXCLUSIVE")
 # The server ignores these, so they are not worth a request for each view.
 FILE_PRAGMA = re.compile(r"pragma\s+(busy_timeout|cache_size|journal_mode|journal_size_limit"
@@ -60,10 +60,21 @@ def init_statements(settings: Settings) -> list[str]:
 
 def transaction_mode(settings: Settings) -> Optional[str]:
     mode = settings["OPTIONS"].get("transaction_mode")
-    if mode is None:
+    if mode is None or _names_read_committed(mode):
         return None
     if str(mode).upper() not in TRANSACTION_MODES:
         raise ImproperlyConfigured(
             f"The option transaction_mode in settings.DATABASES is {mode!r}. "
-            f"Use one of {', '.join(TRANSACTION_MODES)}, or None.")
+            f"Use one of {', '.join(TRANSACTION_MODES)}, READ_COMMITTED, or None.")
     return str(mode).upper()
+
+
+def is_read_committed(settings: Settings) -> bool:
+    """Other values of isolation_level have no effect, as with Django's SQLite back end."""
+    return any(_names_read_committed(settings["OPTIONS"].get(name))
+               for name in ("isolation_level", "transaction_mode"))
+
+
+def _names_read_committed(value: object) -> bool:
+    """Settings for MySQL have "read committed", and those for PostgreSQL an enumeration."""
+    return str(getattr(value, "name", value)).upper().replace(" ", "_") == "READ_COMMITTED"

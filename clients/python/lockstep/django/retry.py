@@ -35,8 +35,9 @@ def retry_atomic(function: Callable[..., Any] | None = None, *, using: str | Non
     An attempt is repeated only if it certainly did not commit, for up to `timeout` seconds after
     the first failure. The instances that it inserted lose their keys. With `exclusive`, or after
     six conflicts, the transaction begins with BEGIN EXCLUSIVE. Inside another transaction the
-    function runs once, because only a whole transaction can be repeated. With other database back
-    ends this equals `transaction.atomic`.
+    function runs once, because only a whole transaction can be repeated. The function is
+    serializable also with the option READ_COMMITTED. With other database back ends this equals
+    `transaction.atomic`.
     """
     if function is None:
         return functools.partial(retry_atomic, using=using, timeout=timeout, exclusive=exclusive)
@@ -51,6 +52,7 @@ def _retrying(function: Function, using: str | None, timeout: float, exclusive: 
     def wrapper(*args: Any, **kwargs: Any) -> Any:
         if not transaction.get_autocommit(using):
             with transaction.atomic(using):
+                _make_serializable(using)
                 return function(*args, **kwargs)
         attempts = Attempts(max(timeout, 0))
         connection = transaction.get_connection(using)
@@ -73,6 +75,12 @@ def _retrying(function: Function, using: str | None, timeout: float, exclusive: 
     return cast(Function, wrapper)
 
 
+def _make_serializable(using: str | None) -> None:
+    connection = transaction.get_connection(using)
+    if hasattr(connection, "make_serializable"):
+        connection.make_serializable()
+
+
 class _Attempt:
     """One transaction. `loss` is the retryable error that it met, if any.
 
@@ -89,6 +97,7 @@ class _Attempt:
     def run(self, function: Callable[[], Any]) -> Any:
         try:
             with transaction.atomic(self.using):
+                _make_serializable(self.using)
                 transaction.on_commit(self._committed, self.using)
                 with transaction.get_connection(self.using).execute_wrapper(self._execute):
                     with self.saved.recording():
