@@ -50,6 +50,12 @@ def set_nullable_statement(table: str, column: str, is_nullable: bool) -> str:
     return f"ALTER TABLE {table} ALTER COLUMN {column} {'DROP' if is_nullable else 'SET'} NOT NULL"
 
 
+def unquote(name: str) -> str:
+    if name[0] in "\"`'":
+        return name[1:-1].replace(name[0] * 2, name[0])
+    return name[1:-1] if name[0] == "[" else name
+
+
 def is_refusal(error: BaseException) -> bool:
     """Tells whether SQLite itself has failed the statement, which leaves the transaction open."""
     found = unwrap(error)

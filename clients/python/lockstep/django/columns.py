@@ -5,7 +5,8 @@ import copy
 import re
 from typing import Any
 
-from django.db.models import NOT_PROVIDED
+import django
+from django.db.models import NOT_PROVIDED, Value
 
 from .._alter import is_constant
 
@@ -30,11 +31,16 @@ def default_sql(editor: Any, field: Any) -> str:
 
 
 def added_definition(editor: Any, model: Any, field: Any) -> str | None:
-    """The definition for ADD COLUMN, or None if that cannot add the field."""
+    """The definition for ADD COLUMN, or None if Django's own method should add the field."""
     column_type = field.db_parameters(connection=editor.connection)["type"]
     if column_type is None or field.primary_key or field.unique or is_generated(field):
         return None
     default = default_sql(editor, field)
+    # Django then adds the column in place by itself, and leaves the table's indexes as they are.
+    if django.VERSION >= (4, 1) and field.null and (
+            default == "NULL" if not has_db_default(field)
+            else not field.has_default() and isinstance(field.db_default, Value)):
+        return None
     if not is_constant(default, column_type) or (default == "NULL" and not field.null):
         return None
     if has_db_default(field) or default == "NULL":

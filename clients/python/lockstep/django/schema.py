@@ -9,13 +9,16 @@ from contextlib import nullcontext
 from functools import partial
 from typing import Any
 
+from django.core.exceptions import FieldDoesNotExist, FieldError
 from django.db import DatabaseError, transaction
 from django.db.backends.base.schema import BaseDatabaseSchemaEditor
+from django.db.backends.ddl_references import Statement
 from django.db.backends.sqlite3 import schema
 from django.db.models import CheckConstraint
 
 from .. import _alter
-from . import columns
+from .._leftovers import Leftovers
+from . import columns, indexes
 from .key_check import KeyWatch
 
 
@@ -31,7 +34,9 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
         except BaseException:
             self.connection.enable_constraint_checking()
             raise
+        self.connection.make_serializable()
         self._keys.start(self.connection.connection)
+        self.connection.execute_wrappers.insert(0, self._execute_past_leftovers)
         return self
 
     def __exit__(self, *exception: Any) -> None:
@@ -47,7 +52,17 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
                 self.atomic.__exit__(*sys.exc_info())
             raise
         finally:
+            self.connection.execute_wrappers.remove(self._execute_past_leftovers)
             self.connection.enable_constraint_checking()
+
+    def _execute_past_leftovers(self, execute: Callable[..., Any], sql: str, *rest: Any) -> Any:
+        """Sees the statements of RunSQL and RunPython too."""
+        def run(text: str) -> Any:
+            return execute(text, *rest)
+
+        leftovers = Leftovers(self.connection.connection, indexes.may_lose)
+        with self.connection.wrap_database_errors:
+            return leftovers.run(sql, run)
 
     def _depth(self) -> int:
         """The number of open atomic blocks."""
@@ -57,28 +72,26 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
         def add_column() -> None:
             self.execute(f"ALTER TABLE {self._table(model)} ADD COLUMN "
                          f"{self.quote_name(field.column)} {definition}", None)
-            for index in self._field_indexes_sql(model, field):
-                self.execute(index, None)
 
         definition = columns.added_definition(self, model, field)
-        if definition is None or not self._in_place(add_column, alters_constraints=False):
+        if definition is None or not self._in_place(model, add_column, alters_constraints=False,
+                                                    added_field=field):
             super().add_field(model, field)
 
     def _alter_field(self, model: Any, old_field: Any, new_field: Any, *args: Any,
                      **kwargs: Any) -> None:
         def set_nullable() -> None:
+            if not changes_null:
+                return
             if not new_field.null:
                 self._replace_nulls(model, new_field)
             self.execute(_alter.set_nullable_statement(
                 self._table(model), self.quote_name(new_field.column), new_field.null), None)
 
-        if columns.differ_at_most_in_null(self, model, old_field, new_field):
-            if old_field.null == new_field.null:
-                self._run_deferred_sql()
-                return
-            if self._in_place(set_nullable):
-                return
-        super()._alter_field(model, old_field, new_field, *args, **kwargs)
+        changes_null = old_field.null != new_field.null
+        if not (columns.differ_at_most_in_null(self, model, old_field, new_field)
+                and self._in_place(model, set_nullable, alters_constraints=changes_null)):
+            super()._alter_field(model, old_field, new_field, *args, **kwargs)
 
     def _replace_nulls(self, model: Any, field: Any) -> None:
         default, column = columns.default_sql(self, field), self.quote_name(field.column)
@@ -92,7 +105,7 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
 
     def add_constraint(self, model: Any, constraint: Any) -> None:
         for statement in self._add_check_statements(model, constraint):
-            if self._in_place(partial(self.execute, statement, None)):
+            if self._in_place(model, partial(self.execute, statement, None)):
                 return
         super().add_constraint(model, constraint)
 
@@ -116,25 +129,29 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
             self.execute(f"ALTER TABLE {self._table(model)} "
                          f"DROP CONSTRAINT {self.quote_name(constraint.name)}", None)
 
-        if not (isinstance(constraint, CheckConstraint) and self._in_place(drop_check)):
+        if not (isinstance(constraint, CheckConstraint) and self._in_place(model, drop_check)):
             super().remove_constraint(model, constraint)
 
     def remove_index(self, model: Any, index: Any) -> None:
         with self._keys.exempting():  # A foreign key can depend only on a unique index.
             super().remove_index(model, index)
 
-    def _in_place(self, change: Callable[[], None], alters_constraints: bool = True) -> bool:
+    def _in_place(self, model: Any, change: Callable[[], None], alters_constraints: bool = True,
+                  added_field: Any = None) -> bool:
         """Returns False, with nothing changed, if the leader's SQLite cannot make the change."""
         try:
             with nullcontext() if self.collect_sql else transaction.atomic(self.connection.alias):
                 if alters_constraints and not self._can_alter_constraints():
                     return False
                 change()
+                self._finish_like_rebuild(model, added_field)
+        except (FieldDoesNotExist, FieldError):  # An index already refers to the added field.
+            return False
         except DatabaseError as error:
             if not _alter.is_refusal(error):
                 raise
             return False
-        self._run_deferred_sql()
+        self.deferred_sql: list[Any] = []
         return True
 
     def _can_alter_constraints(self) -> bool:
@@ -145,11 +162,21 @@ class DatabaseSchemaEditor(schema.DatabaseSchemaEditor):
         with self._keys.exempting():
             return bool(self._ask(_alter.CAN_ALTER_CONSTRAINTS))
 
-    def _run_deferred_sql(self) -> None:
-        """A rebuild does this too, and later operations rely on it to find their indexes."""
-        for sql in self.deferred_sql:
+    def _finish_like_rebuild(self, model: Any, added_field: Any) -> None:
+        """Renews the table's indexes and runs the deferred SQL. Later operations rely on both."""
+        statements = self.deferred_sql
+        if not self.collect_sql:  # For sqlmigrate, the database can be at any other migration.
+            others = [sql for sql in statements if not (
+                isinstance(sql, Statement) and sql.references_table(model._meta.db_table))]
+            with self._keys.exempting():  # Each dropped index is created again.
+                drops, creates = indexes.plan(self, model)
+                for sql in drops:
+                    self.execute(sql, None)
+            statements = others + creates
+        if added_field is not None:
+            statements = statements + self._field_indexes_sql(model, added_field)
+        for sql in statements:
             self.execute(sql, None)
-        self.deferred_sql: list[Any] = []
 
     def _ask(self, query: str, *parameters: object) -> object:
         """Returns the first value, or None if there is no row."""

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from .._alter import unquote
 from .._sql import token_matches
 
 
@@ -21,7 +22,7 @@ def parse(table_sql: str) -> list[dict[str, Any]]:
             if word == "(" and previous == "check":
                 start = match.end()
             elif word == "check":
-                name, name_tokens = _unquote(name_tokens), ""
+                name, name_tokens = unquote(name_tokens) if name_tokens else None, ""
             elif previous == "constraint":
                 name_tokens = match[1]
             elif word[0] in "\"`'" and name_tokens.endswith(word[0]):
@@ -34,11 +35,3 @@ def parse(table_sql: str) -> list[dict[str, Any]]:
             start = None
         previous = word
     return sorted(checks, key=lambda check: check["name"] or "~")
-
-
-def _unquote(name: str) -> str | None:
-    if not name:
-        return None
-    if name[0] in "\"`'":
-        return name[1:-1].replace(name[0] * 2, name[0])
-    return name[1:-1] if name[0] == "[" else name

@@ -8,6 +8,7 @@ import os
 import re
 import sqlite3
 import sys
+import warnings
 from collections.abc import Iterable
 from pathlib import Path
 from typing import Any
@@ -17,7 +18,8 @@ from python_support import Proxy, require_modules  # noqa: E402
 from harness import NodeTest  # noqa: E402
 import lockstep  # noqa: E402
 
-__all__ = ["NEW_FORMS", "SEEDS", "MigrationTest", "behaviour", "describe", "require_modules"]
+__all__ = ["NEW_FORMS", "SEEDS", "MigrationTest", "behaviour", "describe", "require_modules",
+           "triggers_and_indexes"]
 
 SEEDS = int(os.environ.get("LOCKSTEP_SEEDS", "20"))
 NEW_FORMS = ("SET NOT NULL", "DROP NOT NULL", "ADD CONSTRAINT", "DROP CONSTRAINT")
@@ -41,6 +43,8 @@ class MigrationTest(NodeTest):
         self.db = lockstep.connect(self.server.http, isolation_level=None, timeout=90,
                                    node_timeout=60)
         self.addCleanup(self.db.close)
+        self.warned = self.enterContext(warnings.catch_warnings(record=True))
+        warnings.simplefilter("always", RuntimeWarning)
 
     def use_old_sqlite(self) -> None:
         self.proxy.rewrite = as_old_sqlite
@@ -54,9 +58,23 @@ class MigrationTest(NodeTest):
     def rows(self, query: str) -> list[Any]:
         return list(self.db.execute(query))
 
+    def compare_objects(self, reference: Any, message: str) -> set[str]:
+        """Returns the objects that only the cluster has. They must be written by hand."""
+        ours, theirs = triggers_and_indexes(self.db), triggers_and_indexes(reference)
+        survivors = {name for name in ours if name.startswith("manual") and name not in theirs}
+        self.assertEqual({name: ours[name] for name in ours.keys() - survivors}, theirs, message)
+        return survivors
+
     def drop_tables(self) -> None:
         self.db.executescript("PRAGMA foreign_keys = OFF;" + "".join(
             f'DROP TABLE "{name}";' for name, in self.rows(TABLES)))
+
+
+def triggers_and_indexes(db: Any) -> dict[str, str]:
+    """Whether a name is quoted depends on the renames that it has been through."""
+    return {name: sql.replace('"', "") for name, sql in db.execute(
+        "SELECT name, sql FROM sqlite_master WHERE type IN ('index', 'trigger') "
+        "AND name NOT LIKE 'sqlite%'")}
 
 
 def describe(error: BaseException) -> str:
