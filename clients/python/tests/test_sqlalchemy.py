@@ -11,6 +11,7 @@ from sqlalchemy import orm
 
 import lockstep
 from lockstep.sqlalchemy import run_transaction
+from nested_blocks import Program
 from support import HAS_FAULTS, OPTIONS, URLS, USER_TABLES, ClusterTest
 
 Base = orm.declarative_base()
@@ -243,6 +244,23 @@ class Connecting(EngineTest):
         self.assertEqual(self.rows("SELECT count(*) FROM t"), [(3,)])
 
 
+class Framework:
+    """Runs the programs of nested_blocks on a connection."""
+
+    def __init__(self, connection):
+        self.connection, self.raw = connection, connection.connection.dbapi_connection
+        self.execute, self.execute_raw = connection.exec_driver_sql, self.raw.execute
+
+    def block(self, depth):
+        return self.connection.begin_nested() if depth else self.connection.begin()
+
+    def lock(self):
+        self.connection.execute(sa.select(Account).with_for_update())
+
+    def holds_writer(self):
+        return self.raw._stream.holds_writer
+
+
 @unittest.skipIf(HAS_FAULTS, "these tests cause their own conflicts")
 class Contention(EngineTest):
     READ_COMMITTED = "isolation_level=READ_COMMITTED"
@@ -273,6 +291,10 @@ class Contention(EngineTest):
                 "query": self.READ_COMMITTED, "isolation_level": "READ UNCOMMITTED"}:
             rename(self.accounts(**options))
             self.assertEqual(self.rows("SELECT name, balance FROM account"), [("ada", 100)])
+
+    def test_generated_blocks_at_read_committed_see_commits_and_roll_back_whole(self):
+        with self.accounts(query=self.READ_COMMITTED).kw["bind"].connect() as connection:
+            Program(self, Framework(connection), self.other).check(seeds=40)
 
     def test_the_level_of_the_url_returns_after_another_was_set(self):
         engine = self.engine(query=self.READ_COMMITTED)

@@ -1,23 +1,32 @@
 """Lets Alembic's batch mode change a table in place where it would otherwise rebuild it.
 
 Alembic chooses its implementation by the dialect's name, which must stay "sqlite". So this module
-wraps the method that carries out a batch, and leaves the batches of other dialects alone.
+wraps the method that carries out a batch, and leaves the batches of other dialects alone. It also
+notes which connections are running a migration.
 """
 from __future__ import annotations
 
 import contextlib
 import functools
+import importlib
 import sys
 from collections.abc import Callable
 from typing import Any
 
-from sqlalchemy import CheckConstraint, DefaultClause
+from sqlalchemy import CheckConstraint, DefaultClause, literal_column, select
 from sqlalchemy.exc import DBAPIError
 
 from .. import _alter
+from .._connection import Connection
 from .._errors import Error
+from .._leftovers import Leftovers, SchemaObject
 
 _SAVEPOINT = "lockstep_in_place"
+# The lock makes the leader answer, also at the level READ COMMITTED.
+_CAN_ALTER_CONSTRAINTS = select(
+    literal_column(_alter.CAN_ALTER_CONSTRAINTS.removeprefix("SELECT "))).with_for_update()
+
+_migrating: list[object] = []  # It has a DB-API connection once for each call that is under way.
 
 
 class _NeedsRebuild(Exception):
@@ -41,6 +50,34 @@ def _install(batch_class: Any) -> None:
             flush(batch)
 
     batch_class.flush = flush_in_place
+    # Operations can be used without run_migrations(), and a migration can bypass Operations.
+    context = importlib.import_module("alembic.runtime.migration").MigrationContext
+    context.run_migrations = _as_migration(context.run_migrations)
+    impl = importlib.import_module("alembic.ddl.impl").DefaultImpl
+    impl._exec = _as_migration(impl._exec)
+
+
+def _as_migration(method: Callable[..., Any]) -> Callable[..., Any]:
+    @functools.wraps(method)
+    def wrapper(self: Any, *arguments: Any, **options: Any) -> Any:
+        if self.as_sql or getattr(self.dialect, "driver", None) != "lockstep":
+            return method(self, *arguments, **options)
+        connection = self.connection.connection.dbapi_connection
+        _migrating.append(connection)
+        try:
+            return method(self, *arguments, **options)
+        finally:
+            _migrating.remove(connection)
+    return wrapper
+
+
+def leftovers_if_migrating(connection: Connection) -> Leftovers | None:
+    def has_expression(index: SchemaObject, _: bool) -> bool:
+        """Alembic's rebuild keeps all other indexes, because SQLAlchemy can reflect them."""
+        return bool(connection.execute("SELECT 1 FROM pragma_index_info(?) WHERE name IS NULL",
+                                       (index.name,)).fetchall())
+
+    return Leftovers(connection, has_expression) if connection in _migrating else None
 
 
 def _is_candidate(batch: Any) -> bool:
@@ -73,7 +110,7 @@ class _InPlace:
         except _NeedsRebuild:
             return False
         with contextlib.nullcontext() if self._bind.in_transaction() else self._bind.begin():
-            self._execute(f"SAVEPOINT {_SAVEPOINT}")  # It takes the writer.
+            self._execute(f"SAVEPOINT {_SAVEPOINT}")
             try:
                 is_done = self._attempt(steps)
             except BaseException:
@@ -90,7 +127,7 @@ class _InPlace:
     def _attempt(self, steps: list[Callable[[], None]]) -> bool:
         alters_constraints = any(name in ("alter_column", "add_constraint", "drop_constraint")
                                  for name, _, _ in self._batch.batch)
-        if alters_constraints and not self._execute(_alter.CAN_ALTER_CONSTRAINTS).scalar():
+        if alters_constraints and not self._bind.scalar(_CAN_ALTER_CONSTRAINTS):
             return False
         return all(_succeeds(step) for step in steps)
 

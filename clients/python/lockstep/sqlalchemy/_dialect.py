@@ -1,8 +1,8 @@
 """SQLAlchemy's SQLite dialect on top of this package, with transactions that include everything.
 
 The sqlite3 module begins a transaction only before a change of rows. Here it begins where
-SQLAlchemy begins it, so that reads, DDL and savepoints belong to it. The level READ
-COMMITTED leaves the beginning to the DB-API module, and so behaves like sqlite3.
+SQLAlchemy begins it, so that reads, DDL and savepoints belong to it. At the level READ
+COMMITTED, the reads before its first write do not.
 """
 from __future__ import annotations
 
@@ -25,8 +25,8 @@ from . import _batch_mode, _checks, _rebuild
 from ._url import LEVELS, parse_url
 
 _CONFLICT_ADVICE = (". Use lockstep.sqlalchemy.run_transaction(), or add "
-                    "isolation_level=READ_COMMITTED to the URL so that, as with sqlite3, a "
-                    "transaction begins at its first write")
+                    "isolation_level=READ_COMMITTED to the URL so that a transaction begins at "
+                    "its first write")
 
 
 @dataclass
@@ -119,6 +119,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
                  or getattr(self, "_on_connect_isolation_level", None) or options.level)
 
         def prepare(connection: lockstep.Connection) -> None:
+            _batch_mode.install_if_alembic_is_loaded()
             if level:
                 self.set_isolation_level(connection, level.upper())
             if options.foreign_keys is not None:
@@ -165,8 +166,11 @@ class LockstepDialect(SQLiteDialect_pysqlite):
     def do_begin(self, pooled: Any) -> None:
         _batch_mode.install_if_alembic_is_loaded()
         connection, state = _unwrap(pooled)
-        if not (connection.in_transaction or _is_autocommit(connection)) and (
-                state.level != "READ COMMITTED" or state.is_retried):
+        if connection.in_transaction or _is_autocommit(connection):
+            return
+        if state.level == "READ COMMITTED" and not state.is_retried:
+            connection._stream.begin_at_first_write(connection.isolation_level or "")
+        else:
             connection.execute(f"BEGIN {connection.isolation_level}")
 
     def begin_serializable(self, pooled: Any, is_exclusive: bool) -> bool:
@@ -174,6 +178,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         connection, state = _unwrap(pooled)
         state.is_retried = True
         self.do_begin(connection)
+        connection._stream.begin_now()
         if is_exclusive and connection.in_transaction and connection._stream.can_restart:
             _keep_writes_of_reads(connection)
             with _without_transaction(connection):
@@ -224,7 +229,10 @@ class LockstepDialect(SQLiteDialect_pysqlite):
             if getattr(getattr(context, "compiled", None), "takes_writer", False) and (
                     context.root_connection.in_transaction()):
                 connection._take_writer()
-            cursor.execute(statement, parameters)
+            if leftovers := _batch_mode.leftovers_if_migrating(connection):
+                leftovers.run(statement, lambda text: cursor.execute(text, parameters))
+            else:
+                cursor.execute(statement, parameters)
 
     def _execute_outside_transaction(self, cursor: lockstep.Cursor, sql: Sql,
                                      parameters: Any) -> None:
