@@ -12,6 +12,7 @@ ARG LOCKSTEP_SQLITE_DEFENCES=
 ENV CCACHE_DIR=/ccache LOCKSTEP_SQLITE=${LOCKSTEP_SQLITE} LOCKSTEP_SQLITE_DEFENCES=${LOCKSTEP_SQLITE_DEFENCES}
 WORKDIR /src
 COPY ci/setup ci/sources ci/
+COPY deps/sqlite_sources.txt deps/
 RUN ci/setup build
 
 # Each part of the source fills ccache in a stage of its own, so a change recompiles only the parts that it touches.

@@ -15,6 +15,9 @@ if(NOT "$ENV{LOCKSTEP_SQLITE_DEFENCES}" STREQUAL "")
   set(default "$ENV{LOCKSTEP_SQLITE_DEFENCES}")
 endif()
 option(LOCKSTEP_SQLITE_DEFENCES "Use the internals of a compiled-in SQLite to bound hostile SQL" ${default})
+option(LOCKSTEP_SQLITE_FALLBACK "Use Debian 13's source if LOCKSTEP_SQLITE=debian gives none that works" OFF)
+# ci/build repeats this warning about an untested source or the fallback.
+set(LOCKSTEP_SQLITE_NOTICE "" CACHE INTERNAL "")
 # ci/package keeps the source in this folder with the release. It is empty for the installed library.
 set(LOCKSTEP_SQLITE_FOLDER "" CACHE INTERNAL "")
 set(oldest_sqlite 3.46.1)
@@ -93,15 +96,32 @@ if(choice STREQUAL "system")
   return()
 endif()
 
-if(choice STREQUAL "debian")
-  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/ci/sources --where OUTPUT_VARIABLE folder RESULT_VARIABLE missing)
+include(${CMAKE_CURRENT_LIST_DIR}/sqlite_options.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/sqlite_check.cmake)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ci/sources)
+
+# Sets `folder` to the cached source for a Debian suite, which it fetches if necessary, and checks that source.
+macro(lockstep_use_debian_sqlite suite)
+  execute_process(COMMAND ${CMAKE_SOURCE_DIR}/ci/sources --suite ${suite} --where OUTPUT_VARIABLE folder
+                  RESULT_VARIABLE missing)
   if(missing)
-    execute_process(COMMAND ${CMAKE_COMMAND} -E env --unset=LOCKSTEP_SQLITE ${CMAKE_SOURCE_DIR}/ci/sources
-                    RESULT_VARIABLE failed)
-    if(failed)
-      message(FATAL_ERROR "The source of SQLite could not be fetched (see above). Install SQLite ${oldest_sqlite} or "
-                          "later, or pass -DLOCKSTEP_SQLITE=FOLDER, where FOLDER holds sqlite3.c and sqlite3.h.")
-    endif()
+    execute_process(COMMAND ${CMAKE_SOURCE_DIR}/ci/sources --suite ${suite} RESULT_VARIABLE missing)
+  endif()
+  if(missing)
+    set(problem "The source of SQLite for Debian ${suite} could not be fetched (see above).")
+  else()
+    lockstep_check_sqlite_source(${folder})
+  endif()
+endmacro()
+
+set(notice "")
+set(remarks "")
+if(choice STREQUAL "debian")
+  lockstep_use_debian_sqlite(testing)
+  if(problem AND LOCKSTEP_SQLITE_FALLBACK)
+    set(notice "${problem} ")
+    lockstep_use_debian_sqlite(trixie)
+    list(APPEND remarks fallback)
   endif()
 else()
   cmake_path(ABSOLUTE_PATH LOCKSTEP_SQLITE BASE_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE folder)
@@ -112,96 +132,54 @@ else()
     message(FATAL_ERROR "LOCKSTEP_SQLITE must be auto, debian, system, or a folder or an archive with sqlite3.c and "
                         "sqlite3.h. It is ${LOCKSTEP_SQLITE}.")
   endif()
+  lockstep_check_sqlite_source(${folder})
 endif()
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-             ${CMAKE_SOURCE_DIR}/ci/sources ${folder}/sqlite3.c deps/shim_internal.c deps/shim_programs.c)
-file(STRINGS ${folder}/sqlite3.h sqlite_version REGEX "^#define SQLITE_VERSION ")
-string(REGEX MATCH "[0-9][0-9.]+" sqlite_version "${sqlite_version}")
-if(NOT sqlite_version VERSION_GREATER_EQUAL oldest_sqlite)
-  message(FATAL_ERROR "${folder} has SQLite ${sqlite_version}, and Lockstep needs ${oldest_sqlite} or later.")
+if(problem)
+  message(FATAL_ERROR "${notice}${problem} Choose another source:\n"
+          " - `ci/sources --tested` fetches a tested one for LOCKSTEP_SQLITE=debian, if it can still be downloaded.\n"
+          " - LOCKSTEP_SQLITE=sqlite-source-VERSION.tar.xz uses the one that ci/package kept with a release.\n"
+          " - `ci/sources --suite trixie` fetches Debian 13's, which lacks some features, for LOCKSTEP_SQLITE=FOLDER.\n"
+          "If all clients are trusted, LOCKSTEP_SQLITE_DEFENCES=OFF builds without the shim's defences against hostile "
+          "SQL. Pass these settings to CMake with -D, to ci/build and ci/package as environment variables, or to "
+          "`docker build` with --build-arg. See \"Choose a SQLite\" in docs/operations/install.md.")
+endif()
+
+if(remarks)
+  string(APPEND notice "This build falls back to Debian 13's SQLite ${sqlite_version}. With it, change data capture works "
+                "only with row_ids_only, Django and GORM rebuild a table for more kinds of migration, and newer SQL "
+                "such as unistr(), if() and ALTER COLUMN is missing. To leave the fallback, run `ci/sources --tested`. ")
+endif()
+if(NOT is_tested)
+  list(APPEND remarks untested)
+  string(APPEND notice "SQLite ${sqlite_version} from ${folder} is untested: deps/sqlite_sources.txt does not list it. ")
+  if(LOCKSTEP_SQLITE_DEFENCES)
+    string(APPEND notice "The build uses it because the test of the shim passes. ")
+  endif()
+  string(APPEND notice "Run `ci/test --full` before you rely on this build.")
+endif()
+string(STRIP "${notice}" notice)
+if(notice)
+  message(WARNING "${notice}")
 endif()
 message(STATUS "SQLite: using the source in ${folder} (${sqlite_version})")
 set(LOCKSTEP_SQLITE_FOLDER ${folder} CACHE INTERNAL "")
+set(LOCKSTEP_SQLITE_NOTICE "${notice}" CACHE INTERNAL "")
+
+# `lockstepd -version` and /status report this, for example "3.54.1-1 (untested)". ci/images reads it.
 set(package local)
 if(EXISTS ${folder}/debian_version)
   file(STRINGS ${folder}/debian_version package)
 endif()
-
-set(options
-  LOCKSTEP_SQLITE_PACKAGE="${package}"
-
-  # What SQL can use: all that rqlite and earlier releases offer.
-  SQLITE_ENABLE_FTS3
-  SQLITE_ENABLE_FTS3_PARENTHESIS
-  SQLITE_ENABLE_FTS4
-  SQLITE_ENABLE_FTS5
-  SQLITE_ENABLE_RTREE
-  SQLITE_ENABLE_GEOPOLY
-  SQLITE_ENABLE_MATH_FUNCTIONS
-  SQLITE_ENABLE_DBSTAT_VTAB
-  SQLITE_ENABLE_STMTVTAB
-  SQLITE_SOUNDEX
-  SQLITE_DQS=3
-  # Release 0.1.0 had 3,100 places on the parser's stack, and a stored schema may need them.
-  SQLITE_MAX_PARSER_DEPTH=3200
-  # What the node can use, now or soon. Backups read pages through sqlite_dbpage.
-  SQLITE_ENABLE_DBPAGE_VTAB
-  SQLITE_ENABLE_SESSION
-  SQLITE_ENABLE_PREUPDATE_HOOK
-  SQLITE_ENABLE_COLUMN_METADATA
-
-  # SQLite 3.46 would otherwise convert numbers with long double, which differs between processors.
-  LONGDOUBLE_TYPE=double
-  # Nothing that a statement does is spread over threads.
-  SQLITE_MAX_WORKER_THREADS=0
-
-  # A connection belongs to one thread at a time, so it needs no mutex.
-  SQLITE_THREADSAFE=2
-  # sql/limits/memory.h counts memory.
-  SQLITE_DEFAULT_MEMSTATUS=0
-  SQLITE_OMIT_SHARED_CACHE
-  SQLITE_OMIT_DEPRECATED
-  # Files are read through the VFS, which verifies checksums; never mapped.
-  SQLITE_MAX_MMAP_SIZE=0
-  SQLITE_USE_ALLOCA
-
-  # Found by SQLite's own configure elsewhere; true of every Linux.
-  _GNU_SOURCE
-  HAVE_FDATASYNC=1
-  HAVE_USLEEP=1
-  HAVE_GMTIME_R=1
-  HAVE_LOCALTIME_R=1
-  HAVE_ISNAN=1
-  HAVE_STRCHRNUL=1)
-# UPDATE and DELETE with LIMIT need a parser that was generated for them. The amalgamation of sqlite.org has none.
-file(STRINGS ${folder}/sqlite3.c has_limit_parser REGEX "^#define SQLITE_UDL_CAPABLE_PARSER" LIMIT_COUNT 1)
-if(has_limit_parser)
-  list(APPEND options SQLITE_ENABLE_UPDATE_DELETE_LIMIT)
-else()
+foreach(remark ${remarks})
+  string(APPEND package " (${remark})")
+endforeach()
+lockstep_sqlite_options(${folder})
+list(PREPEND options LOCKSTEP_SQLITE_PACKAGE="${package}")
+if(NOT SQLITE_ENABLE_UPDATE_DELETE_LIMIT IN_LIST options)
   message(WARNING "${folder}/sqlite3.c was generated without SQLITE_ENABLE_UPDATE_DELETE_LIMIT, so UPDATE and DELETE "
                   "will not accept ORDER BY or LIMIT.")
 endif()
 
-# A later SQLite may rename what the shim uses. This check finds that early, and says what the user can do.
-file(SHA256 ${folder}/sqlite3.c source_hash)
-file(SHA256 ${CMAKE_SOURCE_DIR}/deps/shim_internal.c shim_hash)
-file(SHA256 ${CMAKE_SOURCE_DIR}/deps/shim_programs.c programs_hash)
-string(APPEND shim_hash ${programs_hash})
-if(LOCKSTEP_SQLITE_DEFENCES AND NOT LOCKSTEP_SHIM_COMPILES STREQUAL "${source_hash}${shim_hash}")
-  list(TRANSFORM options PREPEND -D OUTPUT_VARIABLE definitions)
-  execute_process(COMMAND ${CMAKE_C_COMPILER} -fsyntax-only -Werror=implicit-function-declaration -Werror=int-conversion
-                          -Werror=incompatible-pointer-types ${definitions} -isystem ${folder}
-                          ${CMAKE_SOURCE_DIR}/deps/shim_internal.c
-                  RESULT_VARIABLE failed ERROR_FILE ${CMAKE_BINARY_DIR}/deps/shim_check.log)
-  if(failed)
-    message(FATAL_ERROR "deps/shim_internal.c, which holds defences against hostile SQL, does not compile with SQLite "
-                        "${sqlite_version} (see ${CMAKE_BINARY_DIR}/deps/shim_check.log). Pass the source that was "
-                        "kept with a release as -DLOCKSTEP_SQLITE=sqlite-source-VERSION.tar.xz. If all clients are "
-                        "trusted, you can build without these defences with -DLOCKSTEP_SQLITE_DEFENCES=OFF. Both can "
-                        "also be set as environment variables of ci/build and ci/package.")
-  endif()
-  set(LOCKSTEP_SHIM_COMPILES "${source_hash}${shim_hash}" CACHE INTERNAL "")
-endif()
 if(LOCKSTEP_SQLITE_DEFENCES)
   add_library(lockstep_sqlite3 STATIC deps/shim_internal.c)
 else()

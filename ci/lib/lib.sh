@@ -24,8 +24,9 @@ require_go() {
 # build_preset PRESET [-DOPTION...] TARGET...: configures and builds. The target `programs` stands
 # for every program, `all` for the tests as well. The variables LOCKSTEP_SQLITE and
 # LOCKSTEP_SQLITE_DEFENCES set the CMake options of the same names, which the build folder keeps.
+# The build may fall back to Debian 13's SQLite, unless LOCKSTEP_SQLITE_FALLBACK is OFF.
 build_preset() {
-  local preset=$1 options=() targets=() target name
+  local preset=$1 options=("-DLOCKSTEP_SQLITE_FALLBACK=${LOCKSTEP_SQLITE_FALLBACK:-ON}") targets=() target name
   shift
   for name in LOCKSTEP_SQLITE LOCKSTEP_SQLITE_DEFENCES; do
     [[ -z ${!name:-} ]] || options+=("-D$name=${!name}")
@@ -40,6 +41,7 @@ build_preset() {
     cat "$(log_file "configure-$preset")" >&2
     die "cmake --preset $preset failed"
   }
+  warn_about_sqlite "build/$preset"
   for target in "$@"; do
     if [[ $target == programs ]]; then
       mapfile -t -O "${#targets[@]}" targets < <(programs_of "build/$preset")
@@ -57,6 +59,9 @@ programs_of() {
 
 # cached_option FOLDER NAME: the value of a CMake variable in a build folder, or nothing.
 cached_option() { sed -n "s/^$2:[A-Z]*=//p" "$1/CMakeCache.txt" 2>/dev/null || true; }
+
+# warn_about_sqlite FOLDER: repeats CMake's warning if that build has an untested SQLite or the fallback.
+warn_about_sqlite() { cached_option "$1" LOCKSTEP_SQLITE_NOTICE | sed -n 's/^./build: WARNING: &/p' >&2; }
 
 log_file() {
   mkdir -p build/logs
