@@ -1,12 +1,13 @@
 // Sends one Hrana request with a new idempotency key, and repeats it on other nodes until its outcome is known.
 // An error in the result holds for all attempts, except OUTCOME_UNKNOWN, which means that the time ran out first.
-import { randomUUID } from "node:crypto";
 import { Backoff } from "./backoff.js";
-import { CONFLICT_CODES, LockstepError, RETRYABLE_CODES } from "./errors.js";
+import { CONFLICTS_BEFORE_LOCKING, CONFLICT_CODES, LockstepError, RETRYABLE_CODES } from "./errors.js";
+import type { Keys } from "./keys.js";
 import { NetworkError } from "./node.js";
 import type { Node } from "./node.js";
-import { abandonedResponse, parseResponse } from "./pipeline.js";
-import type { Analysis, Failure, PipelineBody, StreamState } from "./pipeline.js";
+import { abandonedResponse, closes, fromJson, parseResponse, toJson } from "./pipeline.js";
+import type { Failure, PipelineBody, PipelineResponse } from "./pipeline.js";
+import type { Plan } from "./plan.js";
 import type { Router } from "./router.js";
 import type { Session } from "./session.js";
 
@@ -15,11 +16,25 @@ const UNSETTLED_CODES = new Set(["OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY"
 // This code is the client's own. The request was not sent, because its cluster has been replaced.
 const REPLACED = "CLUSTER_REPLACED";
 const ATTEMPTS_TO_ABANDON = 2;
+// A request that is a whole transaction never waits for its client, so its lock costs other writers little.
+const CONFLICTS_BEFORE_LOCKING_BATCH = 2;
+// The server may have dropped the key, so it has run nothing.
+const KEY_EXPIRED = "key-expired";
+// Release 0.4.0 gives a reason only in the message.
+const DELIBERATE = /by an operator|disk is full|execute timeout|out of memory/;
 const EMPTY_TRANSACTION = JSON.stringify({
   requests: [{ type: "sequence", sql: "BEGIN IMMEDIATE; COMMIT" }, { type: "close" }],
 });
 
-export interface Stream extends StreamState {
+/** What the calls of one Cluster share. */
+export interface Services {
+  router: Router;
+  session: Session;
+  keys: Keys;
+  timeoutMs: number;
+}
+
+export interface Route {
   /** The node that ran the last request. */
   owner?: Node | undefined;
   clusterId?: string;
@@ -28,9 +43,8 @@ export interface Stream extends StreamState {
 export interface Pipeline {
   path: string;
   text: string;
-  body: PipelineBody;
-  analysis: Analysis;
-  stream: Stream;
+  plan: Plan;
+  route: Route;
   signal: AbortSignal | undefined;
 }
 
@@ -40,7 +54,10 @@ export interface Reply {
   body: string;
   /** The error that decides what to do next, or else empty strings. */
   failure: Failure;
-  baton?: string | undefined;
+  /** Why the server has ended the stream or its transaction. Release 0.4.0 does not tell. */
+  reason?: string | null;
+  /** The parsed body, if a node has responded with status 200. */
+  response?: PipelineResponse | undefined;
 }
 
 export function refusal(status: number, code: string, text: string): Reply {
@@ -52,59 +69,88 @@ export class Call {
   /** Gets the next attempt. Without it, the router chooses. */
   node: Node | undefined;
   clusterId: string;
-  private readonly key = randomUUID();
+  private readonly router: Router;
+  private readonly session: Session;
+  private readonly keys: Keys;
   private readonly backoff: Backoff;
   private readonly tlsRefusals = new Set<Node>();
-  private hasConflicted = false;
+  // The texts that have been sent with the key. The first is the current one.
+  private readonly texts: [string, ...string[]];
+  private key: string | undefined;
+  private conflicts = 0;
 
-  constructor(private readonly router: Router, private readonly session: Session, timeoutMs: number,
-    private readonly pipeline: Pipeline) {
-    this.node = pipeline.stream.owner;
-    this.clusterId = pipeline.stream.clusterId ?? "";
+  constructor({ router, session, keys, timeoutMs }: Services, private readonly pipeline: Pipeline) {
+    this.router = router;
+    this.session = session;
+    this.keys = keys;
+    this.node = pipeline.route.owner;
+    this.clusterId = pipeline.route.clusterId ?? "";
     this.backoff = new Backoff(timeoutMs, pipeline.signal);
+    this.texts = [pipeline.text];
   }
 
   async run(): Promise<Reply> {
-    const { text, body, analysis, stream } = this.pipeline;
-    if (analysis.onlyAbandons) return this.abandon();
-    let isInDoubt = false;
+    const { plan } = this.pipeline;
+    const { baton } = plan.body;
+    if (plan.onlyAbandons) return this.abandon();
+    let mayHaveRun = false;
     for (;;) {
-      const reply = await this.attempt(text, this.key);
+      const reply = await this.attempt(this.texts[0], true);
       const { code } = reply.failure;
       if (!code || code === "ALREADY_COMMITTED" || (code === "STREAM_EXPIRED" && reply.status !== 200)) return reply;
-      if (code === "OUTCOME_UNKNOWN") isInDoubt = analysis.mayCommit;
+      if (code === "OUTCOME_UNKNOWN" && reply.reason !== KEY_EXPIRED) mayHaveRun = true;
+      const isInDoubt = mayHaveRun && plan.mayCommit;
       if (code === REPLACED) {
         // The new cluster may have lost the commit and its key.
         if (isInDoubt) return this.unknown(reply);
-        if (body.baton) return refusal(409, "TRANSACTION_ABORTED", `the stream was lost: ${reply.failure.message}`);
-        this.clusterId = "";
+        if (baton) return refusal(409, "TRANSACTION_ABORTED", `the stream was lost: ${reply.failure.message}`);
+        [this.clusterId, this.key] = ["", undefined];
         continue;
       }
-      // The application has seen nothing of a new stream, so its request can start again after any passing failure.
-      const startsAgain = !body.baton && RETRYABLE_CODES.has(code) &&
-        !(reply.status === 200 && analysis.mayCommitPartly);
-      const repeats = startsAgain || code === "OUTCOME_UNKNOWN" || (reply.status !== 200 && UNSETTLED_CODES.has(code));
-      if (!repeats) {
+      if (reply.reason === KEY_EXPIRED) {
+        if (isInDoubt || (mayHaveRun && !baton)) return this.unknown(reply);
+        if (baton) return refusal(400, "STREAM_EXPIRED", "the stream has expired, and its transaction has no effect");
+        this.key = undefined;
+      } else if (!this.mayRepeat(reply)) {
         // Only one attempt can run on the stream of a transaction.
-        const hasUsedBaton = stream.inTransaction && reply.status === 200 && !RETRYABLE_CODES.has(code);
+        const hasUsedBaton = plan.before.inTransaction && reply.status === 200 && !RETRYABLE_CODES.has(code);
         return isInDoubt && !hasUsedBaton ? this.settle(reply) : reply;
       }
-      if (reply.baton) await this.attempt(JSON.stringify({ baton: reply.baton, requests: [{ type: "close" }] }));
+      const next = reply.response?.baton;
+      if (next) await this.attempt(JSON.stringify({ baton: next, requests: [{ type: "close" }] }));
       this.node = undefined;
       if (!await this.backoff.wait()) return isInDoubt ? this.unknown(reply) : this.expired(reply);
+      this.lockIfStarving();
     }
   }
 
+  private mayRepeat({ status, failure: { code, message }, reason, response }: Reply): boolean {
+    const { plan } = this.pipeline;
+    if (code === "OUTCOME_UNKNOWN" || (status !== 200 && UNSETTLED_CODES.has(code))) return true;
+    // An operator or a limit has stopped the request on purpose.
+    if (reason ? reason !== "fault" : code === "TRANSACTION_ABORTED" && DELIBERATE.test(message)) return false;
+    // The application has seen nothing of a new stream, so its request can start again after any passing failure.
+    return !plan.body.baton && RETRYABLE_CODES.has(code) && !(response && plan.mayHaveCommitted(response));
+  }
+
+  /** The new text keeps the key, so at most one of the two can commit. */
+  private lockIfStarving(): void {
+    const { plan } = this.pipeline;
+    const limit = closes(plan.body) ? CONFLICTS_BEFORE_LOCKING_BATCH : CONFLICTS_BEFORE_LOCKING;
+    const text = this.conflicts >= limit && this.texts.length === 1 && plan.lockingText();
+    if (text) this.texts.unshift(text);
+  }
+
   /**
-   * A rollback always succeeds, because the server ends a transaction whose client is silent. An error here would
-   * replace the one that made the application roll back.
+   * The rollback of a transaction always succeeds, because the server ends one whose client is silent. An error here
+   * would replace the one that made the application roll back.
    */
   private async abandon(): Promise<Reply> {
     for (let count = 0; count < ATTEMPTS_TO_ABANDON; count++) {
       const { code } = (await this.attempt(this.pipeline.text)).failure;
       if (!UNSETTLED_CODES.has(code)) break;
     }
-    return { status: 200, body: abandonedResponse(this.pipeline.body), failure: { code: "", message: "" } };
+    return { status: 200, body: abandonedResponse(this.pipeline.plan.original), failure: { code: "", message: "" } };
   }
 
   /**
@@ -115,8 +161,12 @@ export class Call {
     const revocation = await this.insist(EMPTY_TRANSACTION);
     if (!revocation.failure.code) return failed;
     if (revocation.failure.code !== "IDEMPOTENCY_KEY_REUSED") return this.unknown(revocation);
-    // With a baton that names no stream, the server only looks the key up.
-    const stored = await this.insist(JSON.stringify({ ...this.pipeline.body, baton: "none" }), true);
+    let stored = revocation;
+    for (const text of this.texts) {
+      // With a baton that names no stream, the server only looks the key up.
+      stored = await this.insist(toJson({ ...fromJson<PipelineBody>(text), baton: "none" }), true);
+      if (stored.failure.code !== "IDEMPOTENCY_KEY_REUSED") break;
+    }
     return stored.status === 200 || stored.failure.code === "ALREADY_COMMITTED" ? stored : this.unknown(stored);
   }
 
@@ -124,9 +174,9 @@ export class Call {
   private async insist(text: string, acceptsFailedStatements = false): Promise<Reply> {
     for (;;) {
       this.node = undefined;
-      const reply = await this.attempt(text, this.key);
+      const reply = await this.attempt(text, true);
       const { code } = reply.failure;
-      const isPassing = code === "OUTCOME_UNKNOWN" || RETRYABLE_CODES.has(code);
+      const isPassing = code === "OUTCOME_UNKNOWN" ? reply.reason !== KEY_EXPIRED : RETRYABLE_CODES.has(code);
       if (!isPassing || (acceptsFailedStatements && reply.status === 200) || !await this.backoff.wait()) return reply;
     }
   }
@@ -138,7 +188,7 @@ export class Call {
   }
 
   private expired(last: Reply): Reply {
-    if (!UNSETTLED_CODES.has(last.failure.code) && !last.baton) return last;
+    if (!UNSETTLED_CODES.has(last.failure.code) && !last.response?.baton) return last;
     return refusal(503, "UNAVAILABLE", `no node could run the request within ${this.backoff.timeoutMs} ms, and its ` +
       `transaction has no effect. The last attempt failed with: ${this.describe(last)}`);
   }
@@ -147,7 +197,7 @@ export class Call {
     return reply.failure.message + this.router.identity.describeStrangers();
   }
 
-  private async attempt(text: string, key?: string): Promise<Reply> {
+  private async attempt(text: string, hasKey = false): Promise<Reply> {
     const { router } = this;
     let node;
     try {
@@ -162,7 +212,8 @@ export class Call {
     let reply;
     let isSilence = false;
     try {
-      reply = await this.exchange(node, text, key);
+      if (hasKey) this.key ??= await this.makeKey(node);
+      reply = await this.exchange(node, text, hasKey ? this.key : undefined);
     } catch (error) {
       this.session.forget();
       if (!(error instanceof NetworkError)) throw error;
@@ -173,7 +224,7 @@ export class Call {
         : localFailure(error.wasSent ? "OUTCOME_UNKNOWN" : "UNAVAILABLE", error.message);
     }
     const { code } = reply.failure;
-    this.hasConflicted ||= CONFLICT_CODES.has(code);
+    if (CONFLICT_CODES.has(code)) this.conflicts++;
     if (code === "OUTCOME_UNKNOWN" || CONFLICT_CODES.has(code)) this.session.forget();
     if (UNSETTLED_CODES.has(code) || code === "TRANSACTION_ABORTED") {
       router.reportFailure(node, isSilence);
@@ -182,10 +233,22 @@ export class Call {
     return reply;
   }
 
+  private async makeKey(node: Node): Promise<string> {
+    const { clusterId, keys, pipeline: { plan } } = this;
+    if (plan.mayCommit && !plan.body.baton && keys.isStale(clusterId)) {
+      const answer = await node.askRole(clusterId).catch((error) => {
+        if (error instanceof NetworkError) error.wasSent = false;
+        throw error;
+      });
+      if (!clusterId || answer.clusterId === clusterId) keys.observe(answer);
+    }
+    return keys.make(clusterId);
+  }
+
   private async exchange(node: Node, body: string, key?: string): Promise<Reply> {
     const { identity } = this.router;
     const { path, signal } = this.pipeline;
-    const ticket = this.session.begin(this.hasConflicted);
+    const ticket = this.session.begin(this.conflicts > 0);
     const headers = { ...ticket.headers };
     if (key) headers["idempotency-key"] = key;
     if (this.clusterId) headers["x-lockstep-cluster-id"] = this.clusterId;
@@ -197,6 +260,7 @@ export class Call {
     const isOwn = identity.accepts(node, answer);
     if (failures[0]?.code === "WRONG_CLUSTER") return localFailure("UNAVAILABLE", `${node.url} is in another cluster`);
     if (isOwn) this.clusterId ||= answer.clusterId;
+    if (isOwn && parsed) this.keys.observe(answer);
     this.session.end(ticket, answer.headers.get("x-lockstep-position"), identity.id);
     if (!parsed) {
       // A proxy's error page does not tell whether the node got the request.
@@ -205,7 +269,8 @@ export class Call {
         `${status} and ${JSON.stringify(answer.body.slice(0, 200))}, which is not a response of Lockstep's protocol`);
     }
     const failure = failures.find(({ code }) => code === "OUTCOME_UNKNOWN") ?? failures[0] ?? { code: "", message: "" };
-    return { status, body: answer.body, failure, baton: parsed.baton };
+    const reason = answer.headers.get("x-lockstep-reason");
+    return { status, body: answer.body, failure, reason, response: parsed.response };
   }
 }
 

@@ -1,15 +1,16 @@
 // The object that an application keeps for its cluster, and the functions that run a transaction again.
 import { Backoff } from "./backoff.js";
-import { CONFLICT_CODES, errorCode, isRetryable } from "./errors.js";
+import { CONFLICTS_BEFORE_LOCKING, CONFLICT_CODES, errorCode, isRetryable } from "./errors.js";
 import { followChanges } from "./feed.js";
 import type { ChangeOptions, Commit } from "./feed.js";
+import { Keys } from "./keys.js";
 import { checkMilliseconds, checkOptions, invalid, readSettings } from "./options.js";
 import type { ClusterOptions, Settings } from "./options.js";
 import { Router } from "./router.js";
 import { Session } from "./session.js";
 import { Transport } from "./transport.js";
+import { WriteLock } from "./write_lock.js";
 
-const CONFLICTS_BEFORE_LOCKING = 6;
 const MODES = ["write", "read", "deferred", "exclusive"];
 
 /** The first three are libSQL's. "write" is BEGIN IMMEDIATE. */
@@ -37,7 +38,7 @@ export interface TransactionOptions extends RetryOptions {
   mode?: TransactionMode;
 }
 
-/** Keep one for the whole process. It holds no resource, so it needs no closing. */
+/** Keep one for the whole process. Its clients share their connection PRAGMAs. It needs no closing. */
 export class Cluster {
   /** The `url` for createClient. Requests go to any of the addresses. */
   readonly url: string;
@@ -46,13 +47,16 @@ export class Cluster {
   private readonly settings: Settings;
   private readonly router: Router;
   private readonly session: Session;
+  private readonly writeLock = new WriteLock();
 
   /** `hosts` are HTTP addresses, such as "db1:4001,db2:4001,db3:4001". Nothing is sent yet. */
   constructor(hosts: string | readonly string[], options: ClusterOptions = {}) {
     this.settings = readSettings(hosts, options);
     this.router = new Router(this.settings);
     this.session = new Session(this.settings.readLevel);
-    const transport = new Transport(this.router, this.session, this.settings.timeoutMs);
+    const { timeoutMs, pragmas } = this.settings;
+    const services = { router: this.router, session: this.session, keys: new Keys(), timeoutMs };
+    const transport = new Transport(services, this.writeLock, pragmas);
     this.url = this.settings.urls[0] as string;
     this.fetch = (input, init) => transport.fetch(input, init);
   }
@@ -72,11 +76,12 @@ export class Cluster {
 
   /**
    * Calls `job` again while it fails with a retryable error. It must run one whole transaction, roll it back if it
-   * fails, and have no effects outside the database.
+   * fails, and have no effects outside the database. After six conflicts, that transaction takes the write lock.
    */
   async retry<T>(job: () => Promise<T>, options: RetryOptions = {}): Promise<T> {
     checkOptions(options, { timeoutMs: "number" });
-    return this.repeat(() => job(), options);
+    return this.repeat((conflicts) => conflicts < CONFLICTS_BEFORE_LOCKING ? job() : this.writeLock.request(job),
+      options);
   }
 
   /**

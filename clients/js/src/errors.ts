@@ -8,6 +8,9 @@ export const RETRYABLE_CODES: ReadonlySet<string> = new Set([
 /** Other transactions can cause these codes. */
 export const CONFLICT_CODES: ReadonlySet<string> = new Set(["SQLITE_BUSY_SNAPSHOT", "TRANSACTION_TIMEOUT"]);
 
+/** After this many, a transaction takes the write lock. Doing so sooner would slow concurrent mode down. */
+export const CONFLICTS_BEFORE_LOCKING = 6;
+
 const CAUSES_MAX = 16;
 
 /** An error of the options or of the change feed. Statements fail with the errors of the library that sent them. */

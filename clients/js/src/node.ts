@@ -87,7 +87,7 @@ export class Node {
     return send(this.url + path, {
       method: body === undefined ? "GET" : "POST",
       headers: {
-        "x-lockstep-options": "identity",
+        "x-lockstep-options": "identity, index, resume",
         ...(authorization ? { authorization } : {}),
         ...(body === undefined ? {} : { "content-type": "application/json" }),
         ...headers,

@@ -1,5 +1,6 @@
 // Checks the addresses and options of a Cluster. No message repeats text that may hold a password.
 import { LockstepError } from "./errors.js";
+import type { Pragmas } from "./pragmas.js";
 
 export type ReadLevel = "linearizable" | "session";
 
@@ -8,6 +9,8 @@ export interface ClusterOptions {
   password?: string;
   /** Uses HTTPS for addresses without a scheme. An `https://` address turns it on too. */
   tls?: boolean;
+  /** The first value of `PRAGMA foreign_keys`. The default is the cluster's setting, which starts as off. */
+  foreignKeys?: boolean;
   /** The default is "linearizable". */
   readLevel?: ReadLevel;
   /** How long a request is repeated after its first failure. The default is 30,000. */
@@ -20,15 +23,16 @@ export interface ClusterOptions {
   onWarning?: (message: string) => void;
 }
 
-export interface Settings extends Required<Omit<ClusterOptions, "user" | "password" | "tls">> {
+export interface Settings extends Required<Omit<ClusterOptions, "user" | "password" | "tls" | "foreignKeys">> {
   urls: string[];
   authorization: string;
+  pragmas: Pragmas;
 }
 
 const DEFAULT_PORT = 4001;
 const DAY_MS = 86_400_000;
 const OPTION_TYPES = {
-  user: "string", password: "string", tls: "boolean", readLevel: "string", timeoutMs: "number",
+  user: "string", password: "string", tls: "boolean", foreignKeys: "boolean", readLevel: "string", timeoutMs: "number",
   nodeTimeoutMs: "number", fetch: "function", onWarning: "function",
 };
 
@@ -71,6 +75,7 @@ export function readSettings(hosts: string | readonly string[], options: Cluster
   return {
     urls: [...new Set(parsed.map(({ origin }) => origin))],
     authorization: basicAuthorization(options.user || login?.user || "", options.password || login?.password || ""),
+    pragmas: new Map(options.foreignKeys === undefined ? [] : [["foreign_keys", options.foreignKeys ? "1" : "0"]]),
     readLevel,
     timeoutMs: checkMilliseconds("timeoutMs", timeoutMs),
     nodeTimeoutMs: checkMilliseconds("nodeTimeoutMs", nodeTimeoutMs, 1, DAY_MS),

@@ -1,14 +1,28 @@
-// The `fetch` that a Hrana client uses in place of one node. It passes bodies on unchanged, and reports its own
-// failures as errors of the protocol, so that they reach the application with a code.
+// The `fetch` that a Hrana client uses in place of one node. It keeps the state of the streams and of the connection
+// that they stand for. It reports its own failures as errors of the protocol, so that they reach the application
+// with a code.
+import { randomUUID } from "node:crypto";
 import { Call, refusal } from "./call.js";
-import type { Reply, Stream } from "./call.js";
-import { NEW_STREAM, abandonedResponse, analyse, failedResponse } from "./pipeline.js";
-import type { Failure, PipelineBody } from "./pipeline.js";
-import type { Router } from "./router.js";
-import type { Session } from "./session.js";
+import type { Reply, Route, Services } from "./call.js";
+import { abandonedResponse, closes, failedResponse, fromJson, toJson } from "./pipeline.js";
+import type { Failure, PipelineBody, PipelineResponse } from "./pipeline.js";
+import { Plan } from "./plan.js";
+import type { StreamState } from "./plan.js";
+import type { Pragmas } from "./pragmas.js";
+import { COUNTERS } from "./statements.js";
+import type { WriteLock } from "./write_lock.js";
 
-// Beyond this, the oldest stream is forgotten. It still works, but its requests all count as possible commits.
+type Answer = Pick<Reply, "status" | "body">;
+
+interface Stream extends StreamState, Route {
+  /** The server has ended the stream after a commit. The client has made up its baton, and opens a new one. */
+  isReplaced?: boolean;
+}
+
+// Beyond this, the oldest stream is forgotten. It then counts as a transaction that may have ended.
 const STREAMS_MAX = 10_000;
+const FORGOTTEN: Stream =
+  { isTransaction: true, inTransaction: false, mayRollBack: false, unknownCounters: [], stored: new Map() };
 // This baton stands for a stream that has expired. Its requests go to no node.
 const EXPIRED_BATON = "expired";
 const EXPIRED = {
@@ -22,17 +36,21 @@ const REFUSED_HEADERS = {
 
 export class Transport {
   private readonly streams = new Map<unknown, Stream>();
+  private hasChangedRows = false;
+  // A running request that only sets PRAGMAs. On a file they apply at once, even if their call is not awaited.
+  private setting: Promise<unknown> | undefined;
 
-  constructor(private readonly router: Router, private readonly session: Session, private readonly timeoutMs: number) {}
+  /** `pragmas` is replaced and never changed, because a running request keeps the values that it began with. */
+  constructor(private readonly services: Services, private readonly writeLock: WriteLock, private pragmas: Pragmas) {}
 
   async fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
     const isRequest = typeof input === "object" && "text" in input;
-    const { status, body } = await this.send(isRequest && !init ? input : new Request(input, init));
+    const { status, body } = await this.receive(isRequest && !init ? input : new Request(input, init));
     // libSQL's client reads an error's code only with exactly this type.
     return new Response(body, { status, headers: { "content-type": "application/json" } });
   }
 
-  private async send(request: Request): Promise<Pick<Reply, "status" | "body">> {
+  private async receive(request: Request): Promise<Answer> {
     const path = new URL(request.url).pathname;
     if (request.method !== "POST" || !PATHS.includes(path)) {
       return refusal(404, "INVALID_REQUEST", `this fetch serves only POST ${PATHS.join(" and ")}, not ` +
@@ -42,34 +60,68 @@ export class Transport {
       if (request.headers.has(name)) return refusal(400, "INVALID_REQUEST", `unexpected header ${name}: ${advice}`);
     }
     const text = await request.text();
-    let body: PipelineBody, stream: Stream, analysis;
+    let body: PipelineBody, stream: Stream, plan: Plan;
     try {
-      body = JSON.parse(text);
-      stream = this.streams.get(body.baton) ?? NEW_STREAM;
-      analysis = analyse(body, stream);
+      body = fromJson(text);
+      while (!body.baton && this.setting) await this.setting;
+      stream = this.streamOf(body.baton);
+      plan = this.plan(stream.isReplaced ? { ...body, baton: null } : body, stream);
     } catch (error) {
       return refusal(400, "INVALID_REQUEST", `the body is not a Hrana pipeline in JSON: ${error}`);
     }
     if (body.baton === EXPIRED_BATON) {
-      return analysis.onlyAbandons ? { status: 200, body: abandonedResponse(body) } : expired(body, EXPIRED);
+      return plan.onlyAbandons ? { status: 200, body: abandonedResponse(body) } : expired(body, EXPIRED);
     }
+    if (plan.refusal) return refusal(400, "INVALID_REQUEST", plan.refusal);
     this.streams.delete(body.baton);
-    const pipeline = { path, text, body, analysis, stream, signal: request.signal };
-    const call = new Call(this.router, this.session, this.timeoutMs, pipeline);
-    const reply = await call.run();
-    if (reply.status !== 200 && reply.failure.code === EXPIRED.code) return expired(body, reply.failure);
-    if (reply.baton) {
-      const { stored, inTransaction } = analysis.after;
-      // A failed statement may have been the BEGIN, or may have rolled the transaction back.
-      this.remember(reply.baton, {
-        stored, inTransaction: inTransaction && !reply.failure.code, owner: call.node, clusterId: call.clusterId,
-      });
+    this.hasChangedRows ||= plan.changesRows;
+    const call = new Call(this.services, {
+      path, text: plan.isRewritten || stream.isReplaced ? toJson(plan.body) : text, plan, route: stream,
+      signal: request.signal,
+    });
+    const answer = this.run(call, plan);
+    if (plan.onlySetsPragmas && !body.baton) {
+      this.setting = answer.catch(() => undefined).then(() => { this.setting = undefined; });
     }
-    return reply;
+    return answer;
+  }
+
+  private streamOf(baton: unknown): Stream {
+    if (baton === EXPIRED_BATON) return { ...FORGOTTEN, mayRollBack: true };
+    if (baton) return this.streams.get(baton) ?? FORGOTTEN;
+    // Within one stream, the difference of two values of total_changes() is right.
+    const unknownCounters = this.hasChangedRows ? ["last_insert_rowid", "changes"] : [];
+    return { inTransaction: false, mayRollBack: false, unknownCounters, stored: new Map() };
+  }
+
+  private plan(body: PipelineBody, stream: Stream): Plan {
+    // A request that closes its stream takes the lock by itself when it has to.
+    const takesLock = !body.baton && !closes(body) && this.writeLock.claim();
+    return new Plan(body, stream, this.pragmas, takesLock);
+  }
+
+  private async run(call: Call, plan: Plan): Promise<Answer> {
+    const reply = await call.run();
+    if (reply.status !== 200 && reply.failure.code === EXPIRED.code) return expired(plan.original, reply.failure);
+    if (!reply.response) return reply;
+    const { results, after, pragmas } = plan.finish(reply.response);
+    if (pragmas.size > 0) this.pragmas = new Map([...this.pragmas, ...pragmas]);
+    const response: PipelineResponse = { ...reply.response, results };
+    // Without a baton, libSQL's client would send its next statement to a new stream, where it commits by itself.
+    const isReplaced = !response.baton && !closes(plan.original);
+    if (isReplaced) {
+      response.baton = randomUUID();
+      this.remember(response.baton,
+        { ...after, inTransaction: false, unknownCounters: COUNTERS, isReplaced, owner: undefined, clusterId: "" });
+    } else if (response.baton) {
+      this.remember(response.baton, { ...after, isReplaced, owner: call.node, clusterId: call.clusterId });
+    }
+    return plan.isRewritten || isReplaced ? { status: 200, body: toJson(response) } : reply;
   }
 
   private remember(baton: string, stream: Stream): void {
-    if (this.streams.size >= STREAMS_MAX) this.streams.delete(this.streams.keys().next().value);
+    const [oldest] = this.streams.keys();
+    if (this.streams.size >= STREAMS_MAX) this.streams.delete(oldest);
     this.streams.set(baton, stream);
   }
 }
@@ -78,6 +130,6 @@ export class Transport {
  * Reports the loss of a stream inside status 200. After any other status, libSQL's client fails later statements with
  * TRANSACTION_CLOSED, which is not retryable, and Drizzle's ROLLBACK TO would replace the first error with that one.
  */
-function expired(body: PipelineBody, failure: Failure): Pick<Reply, "status" | "body"> {
+function expired(body: PipelineBody, failure: Failure): Answer {
   return { status: 200, body: failedResponse(body, failure, EXPIRED_BATON) };
 }

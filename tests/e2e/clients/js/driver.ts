@@ -16,11 +16,18 @@ const reads: (string | null)[][] = [];
 let positions: (string | null)[] = [];
 // In this many further responses, SQLITE_ERROR becomes a conflict.
 let fakeConflicts = 0;
+// Each further request with a key gets the next of these. It is not sent unless the entry is null.
+let refusals: ([code: string, reason: string] | null)[] = [];
 
 async function observedFetch(url: string, init: RequestInit): Promise<Response> {
   const sent = new Headers(init.headers);
   if (!sent.has("idempotency-key")) return fetch(url, init);
   reads.push([sent.get("x-lockstep-read-level"), sent.get("x-lockstep-position")]);
+  const [code, reason = ""] = refusals.shift() ?? [];
+  if (code) {
+    return new Response(JSON.stringify({ code, message: "refused" }),
+      { status: code === "OUTCOME_UNKNOWN" ? 500 : 409, headers: { "x-lockstep-reason": reason } });
+  }
   const response = await fetch(url, init);
   if (fakeConflicts-- > 0) {
     return new Response((await response.text()).replace("SQLITE_ERROR", "SQLITE_BUSY_SNAPSHOT"), response);
@@ -59,6 +66,18 @@ const commands = {
       return attempts;
     }, options);
   },
+  /** In the first `rivalAttempts` attempts, another stream changes `t` after the read. Returns the attempts. */
+  async retryAgainstRival(rivalAttempts: number) {
+    let attempts = 0;
+    return cluster.retry(async () => {
+      const tx = await client.transaction("deferred");
+      await tx.run(["SELECT count(*) FROM t"]);
+      if (++attempts <= rivalAttempts) await client.execute("INSERT INTO t VALUES(0)");
+      await tx.run(["INSERT INTO t VALUES(1)", "COMMIT"]).finally(() => tx.rollback().catch(() => undefined));
+      return attempts;
+    });
+  },
+  together: (...statements: string[]) => Promise.all(statements.map((sql) => client.execute(sql))),
   follow(options: ChangeOptions) {
     feedControl = new AbortController();
     feed = cluster.changes({ ...options, signal: feedControl.signal });
@@ -74,6 +93,7 @@ const commands = {
   reads: () => reads.splice(0),
   givePositions(...given: (string | null)[]) { positions = given; },
   giveConflicts(count: number) { fakeConflicts = count; },
+  giveRefusals(...given: typeof refusals) { refusals = given; },
   readPosition: () => cluster.readPosition(),
   readAfter: (position?: string) => cluster.readAfter(position),
 };
