@@ -104,8 +104,14 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	if !wasOpen {
 		c.tx = transaction{ctx: c.tx.ctx, bySavepoint: first == verbSavepoint}
 	}
+	if !c.stream.inTransaction {
+		c.stream.temp.current = c.stream.temp.committed
+	}
 	if first == verbCommit && c.stream.inTransaction && !c.tx.hasWritten && !c.stream.mayHaveTemp {
 		return c.commitReads(ctx, statements)
+	}
+	if !wasOpen && statements[0].canConflict() && claimLock() {
+		statements = beginningExclusively(statements)
 	}
 	writes := false
 	for i := added; i < len(statements); i++ {
@@ -122,12 +128,17 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 		}
 	}
 	answer, err := c.stream.send(ctx, r)
-	// A response without a baton is a stored one, so its request has written.
-	c.tx.hasWritten = c.tx.hasWritten || (writes && !answer.tellsWriter) || (err == nil && (c.stream.usedWriter || answer.baton == ""))
+	// The request of a stored response has written.
+	c.tx.hasWritten = c.tx.hasWritten || (writes && !answer.tellsWriter) || (err == nil && (c.stream.usedWriter || answer.isStored))
 	for i := range answer.succeeded {
 		c.stream.remember(&statements[i], isInside)
 		c.tx.pending = ""
 	}
+	if !c.stream.inTransaction && (!isInside || (err == nil && answer.err == nil && last != verbRollback)) {
+		c.stream.temp.committed = c.stream.temp.current
+	}
+	c.stream.lostCounters &^= answer.setCounters()
+	c.stream.hasChangedRows = c.stream.hasChangedRows || slices.ContainsFunc(statements, func(s statement) bool { return s.countsRows })
 	if answer.hasRowid {
 		c.result.rowid = answer.rowid
 	}

@@ -18,6 +18,7 @@ type reply struct {
 	succeeded    int    // The number of statements that succeeded.
 	err          *Error // Of the statement after those.
 	isAutocommit bool
+	isStored     bool   // It is the response to an earlier attempt with the same key.
 	digest       uint64 // Of the statements' results, if they leave a transaction open.
 	// Whether a statement of the request, or of the open transaction, ran on the writer. Release 0.3.0 does not tell.
 	usedWriter, tellsWriter bool

@@ -45,7 +45,13 @@ const (
 	codeWrongCluster = "WRONG_CLUSTER"
 )
 
-// byOperator is a part of the server's message for a cancellation, which has no code of its own.
+// These are values of X-Lockstep-Reason. Any other means that an operator or a limit was the cause.
+const (
+	reasonFault      = "fault"
+	reasonKeyExpired = "key-expired"
+)
+
+// byOperator is a part of the message for a cancellation. Release 0.4.0 gives no other reason.
 const byOperator = "by an operator"
 
 // inOwnTerms replaces the server's words for Hrana clients with those of database/sql.
@@ -65,9 +71,10 @@ type Error struct {
 	Message string
 
 	cause        error
-	isUnsent     bool // The request has not been executed by any node.
-	isFinal      bool // The request must not be sent again.
-	isStreamLost bool // The node has said that the stream was lost with its owner.
+	isUnsent     bool   // The request has not been executed by any node.
+	isFinal      bool   // The request must not be sent again.
+	isStreamLost bool   // The node has said that the stream was lost with its owner.
+	reason       string // The response's X-Lockstep-Reason, which release 0.4.0 does not send.
 
 	session *session.Tracker // That of the pool, if it has session reads.
 }
@@ -114,6 +121,9 @@ func (e *Error) isFault() bool {
 // isDeliberate reports a rollback for a limit or by an operator, which the driver must not undo by
 // running the statement again.
 func (e *Error) isDeliberate() bool {
+	if e.reason != "" && e.Code == codeAborted {
+		return e.reason != reasonFault
+	}
 	for _, reason := range []string{byOperator, "disk is full", "execute timeout", "out of memory"} {
 		if e.Code == codeAborted && strings.Contains(e.Message, reason) {
 			return true
@@ -122,11 +132,13 @@ func (e *Error) isDeliberate() bool {
 	return e.Code == codeTimeout
 }
 
-// isLoss reports that a stream is gone, and that neither an operator nor a limit has ended it. The
-// message can only prevent a repeat.
+// isLoss reports that a stream is gone, and that neither an operator nor a limit has ended it.
 func (e *Error) isLoss() bool {
-	return (e.isStreamLost || e.Code == codeExpired || e.Code == codeBatonReused) &&
-		!strings.Contains(e.Message, byOperator) && !strings.Contains(e.Message, "was idle for")
+	isGone := e.isStreamLost || e.Code == codeExpired || e.Code == codeBatonReused
+	if e.reason != "" {
+		return isGone && e.reason == reasonFault
+	}
+	return isGone && !strings.Contains(e.Message, byOperator) && !strings.Contains(e.Message, "was idle for")
 }
 
 // keepsBaton reports that the server refused the request before it looked at the stream.

@@ -66,7 +66,10 @@ type response struct {
 	position             string
 	isUnreachable        bool // Said of the node that a health check has named.
 	isStreamLost         bool
-	isAlone              bool // The node is the only member of its cluster, and not because of a recovery.
+	isReplayed           bool   // The body was stored with the request's key.
+	reason               string // Why the server has ended the stream or its transaction.
+	index                uint64 // A committed log index, or 0.
+	isAlone              bool   // The node is the only member of its cluster, and not because of a recovery.
 
 	// These are set by exchange. The body is valid until its next call, and follows the parts.
 	body  []byte
@@ -236,6 +239,12 @@ func (r *response) addHeader(line []byte) bool {
 		r.isAlone = isToken(value, "true")
 	case isToken(name, "X-Lockstep-Stream"):
 		r.isStreamLost = isToken(value, "lost")
+	case isToken(name, "X-Lockstep-Reason"):
+		r.reason = string(value)
+	case isToken(name, "X-Lockstep-Replayed"):
+		r.isReplayed = isToken(value, "true")
+	case isToken(name, "X-Lockstep-Index"):
+		r.index, _ = strconv.ParseUint(string(value), 10, 64)
 	}
 	return ok
 }

@@ -33,6 +33,9 @@ type record struct {
 	settings []setting
 	bodies   []byte // As sent, so the caller may reuse the memory of its arguments.
 	requests []recordedRequest
+	// The counters that the stream lacked before the transaction, that the transaction has taken from
+	// before it, and that it has set.
+	lostCounters, usedCounters, setCounters counters
 }
 
 type recordedRequest struct {
@@ -46,13 +49,15 @@ func (s *stream) record(d *delivery, answer *reply) {
 	if !d.continues {
 		// BEGIN EXCLUSIVE promises that no other transaction writes before it ends.
 		*r = record{isComplete: !d.statements[0].isExclusive, baton: d.baton, settings: s.settings,
-			bodies: keepIfSmall(r.bodies)[:0], requests: r.requests[:0]}
+			bodies: keepIfSmall(r.bodies)[:0], requests: r.requests[:0], lostCounters: s.lostCounters}
 	}
 	// A COMMIT that has failed, or that a failure has skipped, might succeed in a repeat.
 	if len(r.bodies)+len(d.body) > recordBytesMax || (answer.err != nil && (d.mayCommit || answer.err.isFault())) {
 		r.isComplete = false
 	}
 	if r.isComplete {
+		r.usedCounters |= d.counters &^ r.setCounters
+		r.setCounters |= answer.setCounters()
 		r.bodies = append(r.bodies, d.body...)
 		r.requests = append(r.requests, recordedRequest{len(r.bodies), len(d.statements), answer.digest})
 	}
@@ -60,10 +65,10 @@ func (s *stream) record(d *delivery, answer *reply) {
 
 // send delivers a request, and repeats its transaction if the stream is lost. See deliver for the result.
 func (s *stream) send(ctx context.Context, r request) (reply, error) {
-	d, err := s.newDelivery(ctx, r)
-	if err != nil {
+	if err := ctx.Err(); err != nil {
 		return reply{}, err
 	}
+	d := s.newDelivery(r)
 	mayRepeat := d.continues && s.recorded.isComplete && !s.mayHaveTemp && !r.isOneShot && r.statements[0].verb != verbRollback
 	for repeats := 0; ; repeats++ {
 		d.mayRepeat = mayRepeat && repeats < repeatsMax
@@ -79,7 +84,7 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 			return reply{}, err
 		}
 		r.isLinearizable = true
-		d = delivery{request: r, key: d.key, body: d.body, continues: true, staysOnNode: true}
+		d = delivery{request: r, key: d.key, body: d.body, counters: d.counters, continues: true, staysOnNode: true}
 	}
 }
 
@@ -95,11 +100,12 @@ func (s *stream) repeat(ctx context.Context) (err error) {
 	defer func(current []setting) { s.settings = current }(s.settings)
 	s.settings = s.recorded.settings
 	for isLost, tries := true, 0; isLost && tries < repeatsMax; tries++ {
-		s.baton, s.inTransaction = s.recorded.baton, false
+		s.baton, s.inTransaction, s.lostCounters = s.recorded.baton, false, s.recorded.lostCounters
 		if isLost, err = s.sendRecord(ctx); err != nil {
 			s.abandon(s.inTransaction)
 		}
 	}
+	s.lostCounters &^= s.recorded.setCounters
 	return err
 }
 
@@ -108,7 +114,7 @@ func (s *stream) sendRecord(ctx context.Context) (isLost bool, err error) {
 	for i, each := range s.recorded.requests {
 		d := delivery{request: request{statements: make([]statement, each.statements)}, continues: i > 0, staysOnNode: i > 0, isRepeat: true}
 		if d.body, start = s.recorded.bodies[start:each.end], each.end; i == 0 {
-			d.statements[0].verb = verbBegin
+			d.statements[0].verb, d.counters = verbBegin, s.recorded.usedCounters
 		}
 		answer, err := s.deliver(ctx, &d)
 		answer.last.parts.close()

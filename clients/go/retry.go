@@ -12,12 +12,7 @@ import (
 	"lockstep/internal/session"
 )
 
-const (
-	retryLimit = time.Minute
-	// After this many conflicts a transaction locks all other writers out, so that it cannot starve.
-	// Doing that sooner would cost concurrent mode most of its throughput.
-	conflictsBeforeLock = 6
-)
+const retryLimit = time.Minute
 
 // Beginner is a *sql.DB or a *sql.Conn.
 type Beginner interface {
@@ -72,9 +67,23 @@ func isConflict(err error) bool {
 // It returns the last error when the context ends, or one minute after the first failure. Use it
 // with a library that begins and commits transactions itself, and [RetryTx] if that takes options.
 //
+// After six conflicts, the first transaction that the function begins on the calling goroutine uses
+// BEGIN EXCLUSIVE, unless it is read-only.
+//
 // With session reads it cannot tell the repeat from other requests, so the pool's next read is linearizable.
 func Retry(ctx context.Context, transaction func() error) error {
-	return retry(ctx, (*session.Tracker).Forget, transaction)
+	conflicts := 0
+	return retry(ctx, (*session.Tracker).Forget, func() (err error) {
+		if conflicts < conflictsBeforeLock {
+			err = transaction()
+		} else {
+			err = withLock(transaction)
+		}
+		if isConflict(err) {
+			conflicts++
+		}
+		return err
+	})
 }
 
 // retry calls readLinearizably before each repeat in a pool with session reads.

@@ -31,14 +31,18 @@ func (v verb) mayOpen() bool { return v == verbBegin || v == verbSavepoint }
 func (v verb) mayEnd() bool  { return v == verbCommit || v == verbRelease || v == verbRollback }
 
 type statement struct {
-	sql         string
-	verb        verb
-	parameters  []string // By position: the name with its prefix, or "".
-	setting     setting  // What the statement sets, if anything.
-	mayAddTemp  bool     // It may create a TEMP object or attach a database.
-	isExclusive bool     // It is BEGIN EXCLUSIVE.
-	countsRows  bool     // It is an INSERT, UPDATE or DELETE, and so sets the count of changed rows.
-	args        []driver.NamedValue
+	sql          string
+	verb         verb
+	parameters   []string // By position: the name with its prefix, or "".
+	setting      setting  // What the statement sets, if anything.
+	mayAddTemp   bool     // It may create a TEMP object or attach a database.
+	tempName     string   // The TEMP object that it creates, or that it may drop.
+	dropsTemp    bool
+	isExclusive  bool     // It is BEGIN EXCLUSIVE.
+	countsRows   bool     // It is an INSERT, UPDATE or DELETE, and so sets the count of changed rows.
+	inserts      bool     // It is an INSERT, and so may set last_insert_rowid().
+	usesCounters counters // Those that it calls before it has changed a row.
+	args         []driver.NamedValue
 }
 
 func splitStatements(text string) (statements []statement, err error) {
@@ -57,11 +61,14 @@ func splitStatements(text string) (statements []statement, err error) {
 
 // scanStatement reads up to the semicolon. That of a trigger is the one after "; END".
 func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) {
-	var head [6]sqltext.Token
+	var head [10]sqltext.Token
 	var previous, beforePrevious sqltext.Token
 	isWith, isCreate := first.Is("with"), first.Is("create")
 	s.verb, s.mayAddTemp = verbOf(first), first.Is("attach")
 	s.countsRows = first.Is("insert", "update", "delete", "replace")
+	s.inserts = first.Is("insert", "replace")
+	// A trigger, a view or a default value calls its functions later, and RETURNING after the change.
+	callsLater := isCreate || first.Is("explain")
 	for count, token := 0, first; token.Kind != sqltext.End; count, token = count+1, scanner.Next() {
 		if token.Text == ";" && (!isTrigger(head[:]) || (previous.Is("end") && beforePrevious.Is(";"))) {
 			break
@@ -73,11 +80,17 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 		case token.Kind == sqltext.Parameter:
 			s.addParameter(token.Text)
 		case isWith && token.Is("into", "update", "delete"):
-			s.verb, s.countsRows = verbWrite, true
+			s.verb, s.countsRows, s.inserts = verbWrite, true, s.inserts || token.Is("into")
 		case s.verb == verbRollback && token.Is("to"):
 			s.verb = verbWrite
 		case isCreate && (token.Is("temporary") || sqltext.SameName(token.Name(), "temp")):
 			s.mayAddTemp = true
+		case isCreate && token.Is("select") && (head[1].Is("table") || head[2].Is("table")):
+			callsLater = false
+		case token.Text == ")" && previous.Text == "(" && !callsLater:
+			s.usesCounters |= counterNamed(beforePrevious)
+		case s.countsRows && token.Is("returning"):
+			callsLater = true
 		}
 		beforePrevious, previous = previous, token
 	}
@@ -85,6 +98,8 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 	s.isExclusive = s.verb == verbBegin && head[1].Is("exclusive")
 	if first.Is("pragma") {
 		s.classifyPragma(head[:])
+	} else if first.Is("create", "drop") {
+		s.classifyObject(head[:])
 	}
 	return s
 }

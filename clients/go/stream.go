@@ -10,8 +10,6 @@ package lockstep
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/base64"
 	"errors"
 	"slices"
 	"syscall"
@@ -45,26 +43,27 @@ type stream struct {
 	settings      []setting // Applied to every new stream.
 	recorded      record
 
-	head, body []byte // Buffers for the two parts of a request.
-}
+	temp           tempObjects
+	hasChangedRows bool     // A statement of the connection may have done so.
+	lostCounters   counters // Their values are not the connection's, because its stream was replaced.
 
-func newKey() (string, error) {
-	var random [16]byte
-	_, err := rand.Read(random[:])
-	return base64.RawURLEncoding.EncodeToString(random[:]), err
+	head, body []byte // Buffers for the two parts of a request.
 }
 
 // delivery is the state of one request across its attempts.
 type delivery struct {
 	request
 	backoff
-	key              string
+	key              string // The first attempt makes it, if the request needs one.
 	body             []byte
+	counters         counters // The request needs their values from earlier requests.
+	conflicts        int
 	continues        bool // The request belongs to a transaction that an earlier request began.
 	isRepeat         bool // It is from the record of a transaction whose stream was lost.
 	mayHaveRun       bool // An attempt has had no definite response.
 	mayHaveCommitted bool
 	staysOnNode      bool
+	usesUpKey        bool   // The driver has made the request. See useUpKey.
 	baton            string // That of the last attempt.
 
 	mayRepeat  bool   // The transaction can be repeated if its stream is lost.
@@ -72,18 +71,11 @@ type delivery struct {
 	strayBaton string // Set if that stream's node is out of reach, and so may still have it.
 }
 
-func (s *stream) newDelivery(ctx context.Context, r request) (d delivery, err error) {
-	if err := ctx.Err(); err != nil {
-		return d, err
-	}
-	d = delivery{request: r, continues: s.inTransaction, staysOnNode: s.inTransaction}
-	// A SELECT can write, so it has a key too. The server stores a key only if the request used the writer.
-	if r.mayCommit || (len(r.statements) > 0 && !d.continues && !r.mayOpen()) {
-		d.key, err = newKey()
-	}
+func (s *stream) newDelivery(r request) delivery {
+	d := delivery{request: r, continues: s.inTransaction, staysOnNode: s.inTransaction, counters: inheritedCounters(r.statements)}
 	d.body = appendRequests(s.body[:0], r.statements, r.wantsRows)
 	s.body = keepIfSmall(d.body)
-	return d, err
+	return d
 }
 
 // deliver sends a request until there is a final answer. The failure of a statement is in the reply.
@@ -96,14 +88,20 @@ func (s *stream) deliver(ctx context.Context, d *delivery) (reply, error) {
 		case failure != nil:
 		case !s.settle(d, &answer):
 			failure = answer.err
-		case answer.err != nil && d.mayHaveCommitted && !d.continues && answer.baton != "":
+		case answer.err != nil && d.mayHaveCommitted && !d.continues && !answer.isStored:
 			failure = s.useUpKey(ctx, d.key) // The error is not a stored one.
 		}
 		if failure == nil {
 			return answer, nil
 		}
+		if failure.reason == reasonKeyExpired {
+			failure = d.afterKeyExpiry(failure)
+		}
 		if !s.prepareRepeat(d, failure) || !s.cluster.mayRepeat(ctx, &d.backoff) {
 			return reply{}, s.giveUp(ctx, d, failure)
+		}
+		if failure.Code == codeConflict && !d.continues {
+			s.lockIfStarving(ctx, d)
 		}
 	}
 }
@@ -122,9 +120,8 @@ func (s *stream) settle(d *delivery, answer *reply) bool {
 	case d.continues:
 		d.isLost = !d.mayCommit && failure.isLoss()
 		answer.err = failure.withoutEffect()
-	// The remaining statements get a new key, so no attempt with this key may still run them. A
-	// response without a baton is the stored one.
-	case !d.mayOpen() && answer.succeeded > 0 && failure.Code != codeUnknown && (!d.mayHaveRun || answer.baton == ""):
+	// The remaining statements get a new key, so no attempt with this key may still run them.
+	case !d.mayOpen() && answer.succeeded > 0 && failure.Code != codeUnknown && (!d.mayHaveRun || answer.isStored):
 		answer.err = nil
 	default:
 		if s.inTransaction {
@@ -133,28 +130,6 @@ func (s *stream) settle(d *delivery, answer *reply) bool {
 		return false
 	}
 	return true
-}
-
-// useUpKey commits an empty transaction with the key. A statement has failed in this attempt, but an
-// earlier attempt may still be under way, and must not commit after the client has been told the error.
-func (s *stream) useUpKey(ctx context.Context, key string) *Error {
-	if s.inTransaction {
-		s.abandon(true)
-	}
-	d := delivery{request: request{statements: []statement{{sql: "BEGIN IMMEDIATE"}, {sql: "COMMIT"}}}, key: key,
-		staysOnNode: true, mayHaveCommitted: true}
-	d.body = appendRequests(nil, d.statements, false)
-	answer, failure := s.attempt(ctx, &d)
-	if failure == nil {
-		if s.baton, failure = answer.baton, answer.err; failure == nil {
-			return nil
-		}
-	}
-	s.abandon(true)
-	if failure.Code == "IDEMPOTENCY_KEY_REUSED" {
-		return newError(codeUnavailable, "the response to an earlier attempt is stored, and has not been fetched")
-	}
-	return failure
 }
 
 // prepareRepeat returns false if the failure is final.
@@ -282,6 +257,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 		}
 		if s.clusterID != "" {
 			s.abandon(false)
+			d.key = "" // It names an index of the old cluster.
 		}
 		s.clusterID = id
 	}
@@ -290,24 +266,47 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 		return reply{}, failure
 	}
 	if s.baton == "" {
-		pragmas := make([]statement, len(s.settings))
-		for i, each := range s.settings {
-			pragmas[i].sql = "PRAGMA " + each.name + each.assignment
-		}
-		answer, failure := s.post(ctx, call{target: target}, appendRequests(nil, pragmas, false), pragmas, nil)
-		if failure == nil {
-			failure = answer.err
-		}
+		answer, failure := s.openStream(ctx, target, s.settings)
 		if failure != nil {
-			failure.isUnsent = true
 			return reply{}, failure
+		}
+		s.temp.lose()
+		if s.hasChangedRows {
+			s.lostCounters = allCounters
 		}
 		if s.baton = answer.baton; len(d.statements) == 0 {
 			return answer, nil
 		}
 	}
+	if !d.continues && !d.usesUpKey {
+		if failure := s.temp.report(); failure != nil {
+			return reply{}, failure
+		}
+	}
+	if failure := s.checkCounters(d.counters); failure != nil {
+		return reply{}, failure
+	}
+	if failure := s.giveKey(ctx, d, target); failure != nil {
+		return reply{}, failure
+	}
 	d.baton = s.baton
-	return s.post(ctx, call{target: target, key: d.key, readLevel: s.readLevel(d)}, d.body, d.statements, d.floors)
+	return s.post(ctx, call{target: target, key: d.key, readLevel: s.readLevel(d)}, s.baton, d.body, d.statements, d.floors)
+}
+
+// openStream sends a request without a baton. The server keeps nothing for the new stream.
+func (s *stream) openStream(ctx context.Context, target string, settings []setting) (reply, *Error) {
+	pragmas := make([]statement, len(settings))
+	for i, each := range settings {
+		pragmas[i].sql = "PRAGMA " + each.name + each.assignment
+	}
+	answer, failure := s.post(ctx, call{target: target}, "", appendRequests(nil, pragmas, false), pragmas, nil)
+	if failure == nil {
+		failure = answer.err
+	}
+	if failure != nil {
+		failure.isUnsent = true
+	}
+	return answer, failure
 }
 
 // readLevel returns "" if the request takes no part in the pool's position. Every repeat is linearizable.
@@ -330,12 +329,13 @@ func (s *stream) connect(ctx context.Context, mayBeSlow bool) (failure *Error) {
 	return failure
 }
 
-func (s *stream) post(ctx context.Context, c call, requests []byte, statements []statement, floors []*session.Floor) (reply, *Error) {
+func (s *stream) post(ctx context.Context, c call, baton string, requests []byte, statements []statement,
+	floors []*session.Floor) (reply, *Error) {
 	if failure := s.connect(ctx, true); failure != nil {
 		return reply{}, failure
 	}
 	h, address := s.http, s.choice.node.address
-	s.head = appendBaton(s.head[:0], s.baton)
+	s.head = appendBaton(s.head[:0], baton)
 	var ticket session.Ticket
 	if c.readLevel != "" {
 		ticket = s.cluster.session.Begin(s.clusterID, floors)
@@ -361,6 +361,9 @@ func (s *stream) post(ctx context.Context, c call, requests []byte, statements [
 		s.cluster.hasResponded.Store(true)
 	}
 	failure := s.refusal(ctx, c.target, &head)
+	if head.clusterID == s.clusterID {
+		s.cluster.keys.observe(s.clusterID, head.index)
+	}
 	if s.cluster.noteSize(head.clusterID, head.isAlone); failure != nil {
 		head.parts.close()
 		return reply{}, failure
@@ -370,8 +373,13 @@ func (s *stream) post(ctx context.Context, c call, requests []byte, statements [
 		s.disconnect()
 		return reply{}, networkError(address, err, false)
 	}
+	if head.isStreamLost {
+		s.temp.lose()
+	}
+	// Release 0.4.0 marks a stored response only by the lack of a baton.
+	answer.isStored = head.isReplayed || answer.baton == ""
 	if answer.err != nil {
-		answer.err.isStreamLost = head.isStreamLost
+		answer.err.isStreamLost, answer.err.reason = head.isStreamLost, head.reason
 		answer.err.explainLargeResult()
 	}
 	return answer, nil
@@ -385,7 +393,7 @@ func (s *stream) refusal(ctx context.Context, target string, head *response) *Er
 	}
 	if head.status != 200 || (head.parts != nil && isFailure(head.body)) {
 		failure := decodeFailure(address, head.status, head.body)
-		if failure.Code == codeWrongCluster {
+		if failure.reason = head.reason; failure.Code == codeWrongCluster {
 			s.leaveNode()
 			return s.cluster.meetStranger(ctx, s.clusterID, head.reportOf(s.choice.node))
 		}
@@ -405,6 +413,7 @@ func (s *stream) refusal(ctx context.Context, target string, head *response) *Er
 // remember records what a statement that succeeded has added to the stream.
 func (s *stream) remember(done *statement, inTransaction bool) {
 	s.mayHaveTemp = s.mayHaveTemp || done.mayAddTemp
+	s.temp.note(done)
 	// SQLite ignores PRAGMA foreign_keys inside a transaction.
 	if name := done.setting.name; name != "" && (name != "foreign_keys" || !inTransaction) {
 		s.settings = append(slices.DeleteFunc(slices.Clone(s.settings), func(old setting) bool { return old.name == name }), done.setting)

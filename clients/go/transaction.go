@@ -24,6 +24,9 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 	if c.inTransaction() {
 		return nil, newError("SQLITE_ERROR", "cannot start a transaction within a transaction")
 	}
+	if !options.ReadOnly && claimLock() {
+		lock = "exclusive"
+	}
 	switch {
 	case options.ReadOnly:
 		c.tx = transaction{pending: "BEGIN TRANSACTION READONLY", isReadOnly: true}

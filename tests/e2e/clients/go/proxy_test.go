@@ -38,14 +38,16 @@ const (
 // proxy stands before every node.
 type proxy struct {
 	sync.Mutex
-	part     string // The next `times` requests with this text meet the fault.
-	fault    fault
-	times    int
-	late     func()
-	before   func()       // Called before a request or its response is lost.
-	silent   atomic.Value // The address of a node.
-	held     chan struct{}
-	requests []string // The node's address, the body, the read level and the position of each request.
+	part   string // The next `times` requests with this text meet the fault.
+	fault  fault
+	times  int
+	late   func()
+	before func()       // Called before a request or its response is lost.
+	silent atomic.Value // The address of a node.
+	held   chan struct{}
+	// If set, it sees each request first, and returns true if it has responded itself.
+	intercept func(w http.ResponseWriter, r *http.Request, body string) bool
+	requests  []string // The node's address, the body, the read level and the position of each request.
 }
 
 func (p *proxy) arm(f fault, part string, times int) {
@@ -59,6 +61,12 @@ func (p *proxy) armWith(f fault, part string, before func()) {
 	p.Lock()
 	defer p.Unlock()
 	p.before = before
+}
+
+func (p *proxy) interceptWith(intercept func(http.ResponseWriter, *http.Request, string) bool) {
+	p.Lock()
+	defer p.Unlock()
+	p.intercept = intercept
 }
 
 // seen returns the requests since the last call of arm that contain this text.
@@ -81,7 +89,7 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 			return
 		}
 		p.Lock()
-		hit, before := none, p.before
+		hit, before, intercept := none, p.before, p.intercept
 		level := r.Header.Get("X-Lockstep-Read-Level") + "@" + r.Header.Get("X-Lockstep-Position")
 		if p.requests = append(p.requests, address+" "+string(body)+" "+level); p.times > 0 && bytes.Contains(body, []byte(p.part)) {
 			hit, p.times = p.fault, p.times-1
@@ -92,6 +100,9 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 			p.late = func() { must(client.RoundTrip(late)).Body.Close() }
 		}
 		p.Unlock()
+		if hit == none && intercept != nil && intercept(w, r, string(body)) {
+			return
+		}
 		if hit == loseRequest || hit == delayRequest {
 			before()
 			panic(http.ErrAbortHandler)

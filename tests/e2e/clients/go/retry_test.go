@@ -127,6 +127,22 @@ func TestSeventhAttemptIsExclusive(t *testing.T) {
 		func(work func(session) error) error {
 			return lockstepgorm.RunTransaction(openGorm(db), func(tx *gorm.DB) error { return work(tx.Statement.ConnPool) })
 		},
+		func(work func(session) error) error {
+			return lockstep.Retry(ctx, func() error {
+				return openGorm(db).Transaction(func(tx *gorm.DB) error { return work(tx.Statement.ConnPool) })
+			})
+		},
+		func(work func(session) error) error {
+			return lockstep.Retry(ctx, func() error {
+				conn := must(db.Conn(ctx))
+				defer conn.Close()
+				run(t, conn, "BEGIN")
+				if err := work(conn); err != nil {
+					return err
+				}
+				return errorOf(conn.ExecContext(ctx, "COMMIT"))
+			})
+		},
 	} {
 		p.arm(none, "", 0)
 		attempts := 0
