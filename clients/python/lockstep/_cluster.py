@@ -18,6 +18,7 @@ from ._clock import monotonic
 from ._errors import InterfaceError
 from ._http import NetworkError, Node, Response
 from ._identity import Identity, Reports, WrongCluster
+from ._keys import Keys
 
 Hosts = Union[str, Sequence[str]]
 File = Union[str, "os.PathLike[str]", None]
@@ -112,6 +113,7 @@ class Cluster:
         self._prefers_first = prefers_first
         self._has_failed = False  # The preferred node has failed since the last lookup.
         self.identity = Identity(nodes)
+        self.keys = Keys()
         self.sqlite_versions: dict[str, str] = {}  # By the cluster's ID.
         self._preferred = nodes[0]
         self._requests_left = 0
@@ -191,7 +193,9 @@ class Cluster:
     def _ask(self, node: Node) -> Response | None:
         started_at = monotonic()
         try:
-            return node.ask_role(self.identity.id)
+            response = node.ask_role(self.identity.id)
+            self.keys.note(response)
+            return response
         except NetworkError as error:
             if error.is_silence:
                 self._skips[node] = _LOOKUPS_WITHOUT_SILENT_NODE

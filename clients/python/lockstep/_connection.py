@@ -21,7 +21,7 @@ from ._limits import FUNCTION_ARG_QUERY, LIMITS, SQLITE_LIMIT_FUNCTION_ARG
 from ._read_committed import ReadCommittedStream
 from ._session import READ_LEVELS, linearizable_reads, start_tracking
 from ._sql import Sql, Statement, parse
-from ._stream import Stream
+from ._stream import Stream, lock_request
 from ._values import bind, decode_row
 
 T = TypeVar("T")
@@ -450,9 +450,18 @@ class Attempts:
 def retry(function: Callable[[], T], *, timeout: float = TIMEOUT) -> T:
     """Calls `function` again, with backoff, while it fails with a retryable error.
 
-    The function must run one whole transaction, and roll it back if it fails.
+    The function must run one whole transaction, and roll it back if it fails. After
+    CONFLICTS_BEFORE_LOCKING conflicts, a BEGIN that has not yet been sent becomes BEGIN EXCLUSIVE.
     """
-    return Attempts(timeout).run(function)
+    attempts = Attempts(timeout)
+
+    def attempt() -> T:
+        token = lock_request.set([True] if attempts.is_starving else None)
+        try:
+            return function()
+        finally:
+            lock_request.reset(token)
+    return attempts.run(attempt)
 
 
 class OwnTransactions:

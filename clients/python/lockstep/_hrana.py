@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import json
-import os
 from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
@@ -20,6 +19,10 @@ Result = dict[str, Any]  # Its "rows" are a list, or a Spool.
 UNSETTLED_CODES = ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY")
 # This code is the client's own. The request was not sent, because its cluster has been replaced.
 REPLACED = "CLUSTER_REPLACED"
+# This reason says that the server may have dropped the request's key, and so has run nothing.
+_KEY_EXPIRED = "key-expired"
+_OLD_REASONS = {"by an operator": "operator", "was idle for": "idle", "disk is full": "limit",
+                "execute timeout": "limit", "out of memory": "limit"}
 _scan_json = json.JSONDecoder().raw_decode
 _CODES_OF_LOSS = ("STREAM_EXPIRED", "BATON_REUSED")
 _EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
@@ -42,7 +45,7 @@ class Reply:
     """The results of the statements that succeeded, and the error that stopped the rest."""
 
     __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction",
-                 "used_writer", "is_stream_lost", "size")
+                 "used_writer", "is_stream_lost", "size", "reason", "is_replayed")
 
     def __init__(self, code: str = "", message: str = "") -> None:
         self.baton: str | None = None
@@ -54,6 +57,18 @@ class Reply:
         self.used_writer: bool | None = None  # Release 0.3.0 does not tell.
         # The stream's node is gone, or a response was lost. The server did not decide to abort.
         self.is_stream_lost = code in _CODES_OF_LOSS
+        self.reason = ""  # Why the stream or transaction ended.
+        self.is_replayed = False
+
+    @property
+    def is_intended(self) -> bool:
+        """An operator or a limit has ended the transaction, which the client must not hide."""
+        return self.reason not in ("", "fault")
+
+    @property
+    def is_final(self) -> bool:
+        """No other attempt with this key can commit. Release 0.4.0 replays without a baton."""
+        return self.is_replayed or (self.has_run and self.baton is None)
 
 
 def _last_rows(body: bytes) -> bytes:
@@ -97,6 +112,14 @@ def _parse(node: Node, response: Response) -> Reply:
                      f"{response.body[:200]!r}, which is not a response of Lockstep's protocol")
 
 
+def _reason(reply: Reply, response: Response) -> str:
+    """Only for a server that sends no header is the reason taken from the message."""
+    reason = response.header("x-lockstep-reason")
+    if reason or reply.code not in TRANSIENT_CODES:
+        return reason
+    return next((found for text, found in _OLD_REASONS.items() if text in reply.message), "")
+
+
 class Call:
     """The attempts to run one list of statements, which share one time limit and one cluster."""
 
@@ -105,6 +128,7 @@ class Call:
         self.node = node  # Gets the next attempt. None lets the cluster choose.
         self.cluster_id = cluster_id  # If it is empty, the first attempt sets it.
         self.backoff = backoff
+        self.met_silence = False  # An attempt has waited for node_timeout in vain.
         self.is_in_doubt = False  # The time is up for reads of which an attempt may have run.
         self._cluster = cluster
         self._reads_in_session = reads_in_session
@@ -126,8 +150,8 @@ class Call:
             if may_have_run:
                 _session.end(ticket, cluster_id, response)
 
-    def attempt(self, request: bytes, key: bytes = b"", is_rollback: bool = False) -> Reply:
-        """A rollback is quick and shows nothing, so it needs neither patience nor a position."""
+    def attempt(self, request: bytes, key: bytes = b"", is_quick: bool = False) -> Reply:
+        """A quick request, such as a rollback, gets neither a session's position nor extra time."""
         cluster, identity = self._cluster, self._cluster.identity
         try:
             node = self.node = cluster.choose(self.node)
@@ -142,8 +166,11 @@ class Call:
         is_silence, response = False, None
         try:
             response = (node.post(b"/v3/pipeline", request, current, may_be_slow=False)
-                        if is_rollback else self._post(node, request, current, key))
+                        if is_quick else self._post(node, request, current, key))
             reply = _parse(node, response)
+            reply.reason = _reason(reply, response) if reply.code else ""
+            reply.is_replayed = reply.has_run and response.header("x-lockstep-replayed") == "true"
+            cluster.keys.note(response)
             if reply.code == "WRONG_CLUSTER":
                 reply.code = "UNAVAILABLE"
                 identity.check(node, response)
@@ -156,6 +183,7 @@ class Call:
             return Reply("SQLITE_FULL", str(error))
         except NetworkError as error:
             is_silence = error.is_silence
+            self.met_silence |= is_silence
             reply = Reply("OUTCOME_UNKNOWN" if error.was_sent else "UNAVAILABLE", str(error))
             if error.is_tls_refusal and (not error.was_sent or "ALERT" in str(error)):
                 self._tls_refusals.add(node)
@@ -164,7 +192,7 @@ class Call:
                               f"{error}; check tls, ca_file, cert_file and key_file")
         if reply.code in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "TRANSACTION_ABORTED", "SQLITE_BUSY"):
             token = response.header("x-lockstep-node") if response else ""
-            if is_silence or not is_cancelled():
+            if is_silence or not (is_cancelled() or reply.reason == _KEY_EXPIRED):
                 cluster.report_failure(node, is_silence, token)
             if not reply.has_run:
                 reply.message += identity.describe_strangers()
@@ -188,14 +216,17 @@ class Call:
 
         Unlike commit(), it never uses the key up, which needs the writer and its permission.
         """
-        key = os.urandom(16).hex().encode()
+        key = self._make_key()
         is_in_doubt = False
         while True:
             reply = self.attempt(request, key)
             code = reply.code
+            if reply.reason == _KEY_EXPIRED:
+                self.is_in_doubt = is_in_doubt
+                return Reply(code if is_in_doubt else "STREAM_EXPIRED", reply.message)
             is_in_doubt = is_in_doubt or code == "OUTCOME_UNKNOWN"
-            if code != REPLACED and (code not in TRANSIENT_CODES or code == "STREAM_EXPIRED" or (
-                    reply.has_run and reply.baton is None)):
+            if code != REPLACED and (
+                    code not in TRANSIENT_CODES or code == "STREAM_EXPIRED" or reply.is_final):
                 return reply
             if not is_in_doubt and (reply.has_run or code not in UNSETTLED_CODES):
                 return reply
@@ -206,16 +237,26 @@ class Call:
 
     def commit(self, request: bytes, in_transaction: bool) -> Reply:
         """Sends a request that can commit. An error in the reply is final for all attempts."""
-        key = os.urandom(16).hex().encode()
+        while self._cluster.keys.is_stale and not in_transaction:
+            reply = self.attempt(format_request(None, [], closes=True), is_quick=True)
+            if reply.code not in UNSETTLED_CODES:
+                break
+            if self._cluster.keys.is_stale and not self.backoff.wait():
+                return Reply("UNAVAILABLE", reply.message)
+        key = self._make_key()
         is_in_doubt = False
         while True:
             reply = self.attempt(request, key)
             code = reply.code
+            if reply.reason == _KEY_EXPIRED:
+                if is_in_doubt:
+                    raise self._unknown(reply)
+                return Reply("STREAM_EXPIRED", reply.message)  # The caller tries a newer key.
             if code == "OUTCOME_UNKNOWN":
                 is_in_doubt = True
             elif code == REPLACED and is_in_doubt:
                 raise self._unknown(reply)  # The new cluster may have lost the commit and its key.
-            elif not code or code == "STREAM_EXPIRED" or (reply.has_run and reply.baton is None):
+            elif not code or code == "STREAM_EXPIRED" or reply.is_final:
                 return reply
             elif code == "ALREADY_COMMITTED":
                 return reply
@@ -233,6 +274,9 @@ class Call:
             if reply.has_run:
                 self.node = None
 
+    def _make_key(self) -> bytes:
+        return self._cluster.keys.make(self.cluster_id or self._cluster.identity.id)
+
     def _revoke(self, key: bytes, failure: Reply) -> bool:
         """Uses the key up, so that an earlier attempt that is still under way cannot commit.
 
@@ -240,15 +284,19 @@ class Call:
         not prepare as a read. Returns false if an attempt has used the key, or may still use it.
         """
         reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
-        if reply.code and reply.code not in TRANSIENT_CODES | {"IDEMPOTENCY_KEY_REUSED"}:
+        if reply.reason == _KEY_EXPIRED or (
+                reply.code and reply.code not in TRANSIENT_CODES | {"IDEMPOTENCY_KEY_REUSED"}):
             raise self._unknown(failure)
         return not reply.code
 
     def _settle(self, key: bytes) -> None:
         """Keeps a cancelled write that got no response from committing after a later call."""
         with shielded():
-            while self.attempt(format_request(None, _EMPTY_TRANSACTION), key).code in (
-                    TRANSIENT_CODES) and self.backoff.wait():
+            while True:
+                reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
+                if reply.code not in TRANSIENT_CODES or reply.reason == _KEY_EXPIRED or (
+                        not self.backoff.wait()):
+                    return
                 self.node = None
 
     def _unknown(self, last: Reply) -> OutcomeUnknownError:

@@ -11,7 +11,6 @@ import re
 import select
 import socket
 import ssl
-import struct
 import threading
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, TypeVar
@@ -30,7 +29,7 @@ _PIECE_BYTES_MAX = 1 << 20
 _DENIALS_BEFORE_LEAVING = 2
 # A cancelled request waits for its response for this part of node_timeout, by default for 1 s.
 _WAIT_AFTER_CANCELLATION = 1 / 3
-_OPTIONS = b"X-Lockstep-Options: identity, writer, bytes, loss, parts\r\n"
+_OPTIONS = b"X-Lockstep-Options: identity, writer, bytes, loss, parts, index, resume\r\n"
 _STATUS = re.compile(rb"http/1\.[01] ([2-5][0-9][0-9])[ \r]")
 _LENGTH = re.compile(rb"\r\ncontent-length:[ \t]*([0-9]{1,18})[ \t]*\r\n")
 _CHUNK_SIZE = re.compile(rb"[0-9a-fA-F]{1,15}(?=;|\Z)")
@@ -150,8 +149,10 @@ class Channel:
         self.socket.settimeout(min(_cancellation.CHECK_INTERVAL, self._node.timeout))
         try:
             while True:
-                if self.cancellation.is_set:
+                if self.cancellation.stops_call:
                     self._stop_request()
+                elif self.cancellation.is_response_overdue():
+                    raise ConnectionError("no response has arrived since the task was cancelled")
                 try:
                     return operation(argument)
                 except socket.timeout as error:
@@ -173,9 +174,6 @@ class Channel:
             with contextlib.suppress(OSError):
                 socket.socket.shutdown(self.socket, socket.SHUT_WR)  # SSLSocket's would end TLS.
         elif monotonic() >= self._gives_up_at:
-            # Closing then resets the connection, which a proxy that ignores a half-close notices.
-            with contextlib.suppress(OSError):
-                self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             raise socket.timeout("timed out")
 
     def _is_node_alive(self) -> bool:
@@ -365,7 +363,7 @@ class Node:
             raise NetworkError(self, error, was_sent=False) from None
         # Other requests are limited by node_timeout, and must find out that a node is silent.
         cancellation = _cancellation.current.get() if may_be_slow else None
-        if cancellation and cancellation.is_set:
+        if cancellation and cancellation.stops_call:
             channel.socket.close()
             raise NetworkError(self, OSError("the call was cancelled"), was_sent=False)
         try:

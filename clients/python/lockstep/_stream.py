@@ -9,6 +9,7 @@ from __future__ import annotations
 import contextlib
 import os
 from collections.abc import Callable
+from contextvars import ContextVar
 
 from ._cancellation import is_cancelled, shielded
 from ._cluster import Cluster, ClusterBackoff
@@ -21,9 +22,14 @@ from ._record import Record, is_recordable
 from ._sql import Kind, Sql, Statement, parse
 
 _ROLLBACK = b'{"sql":"ROLLBACK"}'
+_ROLLBACK_ATTEMPTS = 3
+_BEGIN_EXCLUSIVE = parse("BEGIN EXCLUSIVE")
 _BEGIN_IMMEDIATE, _LOCK = parse("BEGIN IMMEDIATE"), parse("SAVEPOINT lockstep_lock")
 _STREAM_LOST = "the transaction has no effect, because it was lost, for example with its node"
 _OBJECTS_LOST = "the connection lost its TEMP objects and attached databases; create them again"
+
+# While this list is not empty, the next transaction takes its item and begins with BEGIN EXCLUSIVE.
+lock_request: ContextVar[list[bool] | None] = ContextVar("lockstep_lock_request", default=None)
 
 
 class _Mismatch(Exception):
@@ -140,6 +146,8 @@ class Stream:
         for observe in self.observers:
             for sql, _ in statements:
                 observe(sql)
+        if self._unsent_begin and (wanted := lock_request.get()) and wanted.pop():
+            self.begin_with_next(_BEGIN_EXCLUSIVE)
         head, was_in_transaction = statements[0][0], self.in_transaction
         first = head.kind
         if not was_in_transaction:
@@ -209,7 +217,7 @@ class Stream:
                 continue
             # Only STREAM_EXPIRED proves that a commit has had no effect, and never will have.
             if was_open and self._record and reply.is_stream_lost and not reply.results and (
-                    not commits or reply.code == "STREAM_EXPIRED"):
+                    not commits or reply.code == "STREAM_EXPIRED") and not reply.is_intended:
                 if not (obstacle := self._repeat(self._record, call)):
                     continue
                 self._record = None
@@ -229,7 +237,10 @@ class Stream:
                 return reply
             # The application has seen nothing of this transaction, so it can start again.
             self._end_on_server()
-            if call.is_in_doubt or not call.backoff.wait():
+            # STREAM_EXPIRED gives the reason for an earlier end, not for that of this statement.
+            was_stopped = reply.is_intended and reply.code != "STREAM_EXPIRED" and (
+                reply.reason != "idle")
+            if call.is_in_doubt or was_stopped or not call.backoff.wait():
                 return reply
 
     def _repeat(self, record: Record, call: Call) -> str:
@@ -375,14 +386,17 @@ class Stream:
         self.counters.note_new_stream()
 
     def _end_on_server(self, closes: bool = False) -> None:
-        """Makes one attempt, because the server ends a transaction whose client is silent."""
+        """Tries only briefly, because the server ends a transaction whose client is silent."""
         if not self._is_open and not (closes and self._has_objects):
             return
         reply = Reply()
         try:
             request = format_request(self._baton, [_ROLLBACK], closes)
-            call = Call(self.cluster, self.new_backoff(), self._owner, self._cluster_id)
-            reply = call.attempt(request, is_rollback=True)
+            for _ in range(_ROLLBACK_ATTEMPTS):
+                call = Call(self.cluster, self.new_backoff(), self._owner, self._cluster_id)
+                reply = call.attempt(request, is_quick=True)
+                if reply.has_run or reply.code not in UNSETTLED_CODES or call.met_silence:
+                    break
         finally:
             if reply.baton and not reply.in_transaction and reply.code not in TRANSIENT_CODES:
                 self._baton, self._is_open = reply.baton, False

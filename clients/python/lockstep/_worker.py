@@ -126,17 +126,17 @@ class Worker:
     def _submit(self, function: Callable[[], object], abort: Callable[[], None] | None) -> _Outcome:
         loop, context = asyncio.get_running_loop(), contextvars.copy_context()
         outcome = _Outcome(loop=loop)
-        cancellation = _cancellation.Cancellation()
-        context.run(_cancellation.current.set, cancellation if abort else None)
+        cancellation = _cancellation.Cancellation(is_shielded=abort is None)
+        context.run(_cancellation.current.set, cancellation)
 
         def cancel() -> None:
+            cancellation.set()
             if abort:
-                cancellation.is_set = True
                 self.post(abort)
         outcome.on_cancel = cancel
 
         def job() -> None:
-            if cancellation.is_set:
+            if cancellation.stops_call:
                 return
             try:
                 result = context.run(function)

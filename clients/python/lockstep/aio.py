@@ -223,10 +223,6 @@ class Connection:
         """Rolls back the open transaction, and ends the thread."""
         await self._worker.close()
 
-    def stop(self) -> None:
-        """Is close() without waiting, for use outside an event loop."""
-        self._worker.stop()
-
     async def __aenter__(self) -> Connection:
         return self
 

@@ -239,6 +239,24 @@ class Api(ClusterTest):
         if not HAS_FAULTS:
             self.assertEqual(begins[:-1], ["BEGIN"] * 6)
 
+    def test_retry_locks_after_six_conflicts(self):
+        connection, other = self.connect(), self.connect(isolation_level=None)
+        other.executescript(f"{TABLE}; INSERT INTO t(v) VALUES (0)")
+        locked = []
+
+        def starve():
+            with connection:
+                connection.execute("BEGIN")
+                connection.execute("SELECT v FROM t")
+                locked.append(connection._stream.holds_writer)
+                if not locked[-1]:
+                    other.execute("UPDATE t SET v = v + 1")
+                connection.execute("UPDATE t SET n = n + 1")
+        lockstep.retry(starve)
+        self.assertEqual(other.execute("SELECT n FROM t").fetchall(), [(2,)])
+        if not HAS_FAULTS:
+            self.assertEqual(locked, [False] * 6 + [True])
+
     def test_run_transaction_takes_the_strongest_lock_that_is_asked_for(self):
         for level, options, begin in [("DEFERRED", {}, "BEGIN"),
                                       ("IMMEDIATE", {}, "BEGIN IMMEDIATE"),

@@ -1,12 +1,14 @@
 """Makes the Python client importable, and provides a proxy that disturbs chosen requests."""
 import http.client
 import importlib.util
+import json
 import os
 import sys
 import threading
 from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
+from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[3]
 CLIENT = ROOT / "clients/python"
@@ -17,6 +19,14 @@ from requirements import skip  # noqa: E402
 
 Forward = Callable[[], tuple[int, bytes]]
 Fault = Callable[[Forward], object]
+
+
+class Refusal(NamedTuple):
+    """A fault in which the proxy itself responds with an error of the protocol."""
+
+    status: int
+    code: str
+    reason: str
 
 
 def require_modules(*names: str) -> None:
@@ -33,8 +43,9 @@ class Proxy:
         self.requests: list[bytes] = []
         self.headers: list[dict[str, str]] = []  # Those of `requests`.
         self.hidden_headers: set[str] = set()  # They are removed from responses.
+        self.hidden_options: set[str] = set()  # They are removed from X-Lockstep-Options.
         self.rewrite: Callable[[bytes], bytes] = lambda body: body
-        self._faults: list[tuple[bytes, Fault]] = []
+        self._faults: list[tuple[bytes, Fault | Refusal]] = []
         proxy = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -54,6 +65,9 @@ class Proxy:
 
             def relay(self, body: bytes | None) -> None:
                 method, path, headers = self.command, self.path, dict(self.headers)
+                if options := headers.get("X-Lockstep-Options"):
+                    headers["X-Lockstep-Options"] = ", ".join(
+                        each for each in options.split(", ") if each not in proxy.hidden_options)
                 returned: list[tuple[str, str]] = []
 
                 def forward() -> tuple[int, bytes]:
@@ -66,7 +80,11 @@ class Proxy:
                     return result
                 if body and proxy._faults and proxy._faults[0][0] in body:
                     self.close_connection = True
-                    proxy._faults.pop(0)[1](forward)
+                    fault = proxy._faults.pop(0)[1]
+                    if isinstance(fault, Refusal):
+                        self.refuse(fault)
+                    else:
+                        fault(forward)
                     return
                 try:
                     status, content = forward()
@@ -83,6 +101,13 @@ class Proxy:
                 for chunk in (*filter(None, (content[:5], content[5:])), b""):
                     self.wfile.write(b"%x\r\n%b\r\n" % (len(chunk), chunk))
 
+            def refuse(self, refusal: Refusal) -> None:
+                self.send_response(refusal.status)
+                self.send_header("X-Lockstep-Reason", refusal.reason)
+                self.send_header("Connection", "close")
+                self.end_headers()
+                self.wfile.write(json.dumps({"code": refusal.code, "message": "refused"}).encode())
+
             def log_message(self, *_: object) -> None:
                 pass
 
@@ -90,7 +115,7 @@ class Proxy:
         self.http = f"127.0.0.1:{self._server.server_port}"
         threading.Thread(target=self._server.serve_forever, args=[0.02], daemon=True).start()
 
-    def disturb(self, text: str, fault: Fault = lambda forward: forward()) -> None:
+    def disturb(self, text: str, fault: Fault | Refusal = lambda forward: forward()) -> None:
         """The next request with `text` gets no response, and only `fault` can forward it."""
         self._faults.append((text.encode(), fault))
 

@@ -1,0 +1,40 @@
+"""Makes idempotency keys that name a log index from before their first use.
+
+The server drops old keys. From the index it can tell a key that was never stored from one that it
+may have dropped, and refuses the second kind instead of running the request again.
+"""
+from __future__ import annotations
+
+import os
+
+from ._clock import monotonic
+from ._http import Response
+
+# With an older index, the server of a busy cluster may have dropped keys that were stored after it.
+_INDEX_AGE_MAX = 60.0
+
+
+class Keys:
+    """Has no lock: threads that race can only leave an older index, which is safe."""
+
+    def __init__(self) -> None:
+        self._indexes: dict[str, int] = {}  # By the cluster's ID. Release 0.4.0 reports none.
+        self._noted_at: float | None = None
+
+    @property
+    def is_stale(self) -> bool:
+        """The next commit should first ask for the index."""
+        return self._noted_at is None or monotonic() - self._noted_at > _INDEX_AGE_MAX
+
+    def note(self, response: Response) -> None:
+        """Learns from a response of /v3/pipeline."""
+        index = response.header("x-lockstep-index")
+        if index.isdecimal():
+            cluster_id = response.cluster_id
+            self._indexes[cluster_id] = max(self._indexes.get(cluster_id, 0), int(index))
+        if index or (response.status in (200, 301) and not response.parts):
+            self._noted_at = monotonic()
+
+    def make(self, cluster_id: str) -> bytes:
+        random, index = os.urandom(16).hex().encode(), self._indexes.get(cluster_id)
+        return random if index is None else b"lockstep-after.%d.%b" % (index, random)
