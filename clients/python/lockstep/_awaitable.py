@@ -4,6 +4,7 @@ from __future__ import annotations
 import asyncio
 import functools
 import inspect
+import sys
 from collections.abc import Callable, Coroutine, Generator
 from typing import TYPE_CHECKING, Any, TypeVar
 
@@ -61,8 +62,11 @@ def opening(closes: bool = True) -> Callable[[Callable[P, Coroutine[Any, Any, T]
 
 
 def _mark_as_coroutine_function(function: Any) -> None:
-    """With the mark, unittest.mock replaces the function with an AsyncMock."""
+    """unittest.mock and asgiref treat a function as asynchronous only if it has this mark."""
     if mark := getattr(inspect, "markcoroutinefunction", None):  # It came with Python 3.12.
         mark(function)
+    elif sys.version_info >= (3, 11):  # Here the flag no longer changes how the function runs.
+        code = function.__code__
+        function.__code__ = code.replace(co_flags=code.co_flags | inspect.CO_COROUTINE)
     else:
         function._is_coroutine = getattr(asyncio.coroutines, "_is_coroutine")

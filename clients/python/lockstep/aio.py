@@ -63,6 +63,10 @@ def _forwarded(target: str, name: str, is_settable: bool = False) -> Any:
     return property(lambda self: getattr(getattr(self, target), name), assign)
 
 
+class _Default(int):
+    """Shows the initial arraysize in a signature, and stands for the cursor's current one."""
+
+
 class Cursor:
     """Runs statements. A result arrives whole, so fetching sends no request."""
 
@@ -91,8 +95,8 @@ class Cursor:
     async def fetchone(self) -> Any:
         return self._cursor.fetchone()
 
-    async def fetchmany(self, size: int | None = None) -> list[Any]:
-        return self._cursor.fetchmany(size)
+    async def fetchmany(self, size: int | None = _Default(1)) -> list[Any]:
+        return self._cursor.fetchmany(None if isinstance(size, _Default) else size)
 
     async def fetchall(self) -> list[Any]:
         rows: list[Any] = []
