@@ -77,7 +77,7 @@ export class Plan {
     this.onlyAbandons = closes(original) && isMadeOf("execute", "close_sql", "close") &&
       statements.every(({ kind }) => kind === "rollback" && before.mayRollBack);
     this.onlySetsPragmas = this.assigned.size > 0 && statements.every(({ kind }) => kind === "pragma");
-    if (this.isOneShot && statements.length === 1) this.checkLoneStatement(statements[0] as Statement);
+    if (this.isOneShot) this.checkOneShot(statements);
   }
 
   /** Returns the text of the same request with `takesLock`. Its response has the same form. */
@@ -205,13 +205,18 @@ export class Plan {
     state.unknownCounters = state.unknownCounters.filter((name) => !setsCounters.includes(name));
   }
 
-  private checkLoneStatement({ needsConnection, usesCounters }: Statement): void {
-    if (usesCounters.includes("total_changes") && this.before.unknownCounters.length > 0) {
+  /** Refuses a request that makes sense only together with another call. */
+  private checkOneShot(statements: readonly Statement[]): void {
+    const lone = statements.length === 1 ? statements[0] : undefined;
+    if (lone?.usesCounters.includes("total_changes") && this.before.unknownCounters.length > 0) {
       this.refuseCounter("total_changes");
     }
-    if (needsConnection && !this.original.requests.some(({ type }) => type === "sequence")) {
-      this.refusal = "a transaction, a TEMP object or an attached database would end with this call, because each " +
-        "call has its own connection; use transaction() or batch()";
+    // On a file too, executeMultiple() rolls back what it leaves open.
+    const onlyBegins = lone?.mayBegin && !this.original.requests.some(({ type }) => type === "sequence");
+    const work = statements.filter(({ kind }) => kind === "read" || kind === "other");
+    if (onlyBegins || (work.length > 0 && work.every(({ addsTemp }) => addsTemp))) {
+      this.refusal = `${onlyBegins ? "the transaction" : "a TEMP object or an attached database"} would end with ` +
+        "this call, because each call has its own connection; put all statements into one transaction() or batch()";
     }
   }
 

@@ -16,8 +16,10 @@ export interface Statement {
   setsPragma?: string;
   /** It is a BEGIN that is neither exclusive nor read-only. */
   canConflict?: boolean;
-  /** Its only effect is on later statements of the same connection. */
-  needsConnection?: boolean;
+  /** It is a BEGIN or a SAVEPOINT. */
+  mayBegin?: boolean;
+  /** It creates a TEMP object or attaches a database. */
+  addsTemp?: boolean;
   /** These list the COUNTERS that it calls before it has changed a row, and those that it gives a new value. */
   usesCounters: string[];
   setsCounters: string[];
@@ -30,7 +32,8 @@ const KINDS = new Map<string, Kind>([
   ["select", "read"], ["values", "read"], ["explain", "read"], ["with", "read"], ["savepoint", "control"],
   ["begin", "begin"], ["commit", "commit"], ["end", "commit"], ["rollback", "rollback"],
 ]);
-const TOKENS = /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|[\w$\u0080-\ufefe\uff00-\uffff]+|\S/g;
+const TOKENS =
+  /--[^\n]*|\/\*[^]*?(?:\*\/|$)|'[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|[\w$\u0080-\ufefe\uff00-\uffff]+|\S/g;
 const TRIGGER = /^(explain (query plan )?)?create (temp |temporary )?trigger /;
 const TEMP_OBJECT = /^create (temp |temporary |(\w+ ){1,5}["'`[]?temp["'`\]]? \. )/;
 const HEAD_WORDS = 9;
@@ -72,7 +75,8 @@ function classify(words: readonly string[], start: number, end: number): Stateme
   const verb = first === "with" ? words.find((word) => ["into", "update", "delete"].includes(word)) : first;
   const statement: Statement = {
     kind: KINDS.get(verb ?? first) ?? "other", start, end, usesCounters: [], setsCounters: [],
-    needsConnection: ["begin", "savepoint", "attach"].includes(first) || TEMP_OBJECT.test(headOf(words)),
+    mayBegin: first === "begin" || first === "savepoint",
+    addsTemp: first === "attach" || TEMP_OBJECT.test(headOf(words)),
   };
   if (verb === "insert" || verb === "replace" || verb === "into") {
     statement.setsCounters = ["last_insert_rowid", "changes"];

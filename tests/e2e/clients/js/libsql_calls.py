@@ -112,12 +112,13 @@ class OverHttp:
         self.run("script", [SCHEMA])
 
     def send(self, requests: list[Any], closes: bool) -> Any:
-        body = {"baton": self.baton, "requests": requests + closes * [{"type": "close"}]}
+        sent = requests + closes * [{"type": "close"}]
+        body = {"baton": self.baton, "requests": sent}
         status, text = self.fetch("/v2/pipeline", {"method": "POST", "body": json.dumps(body)})
         assert status == 200, text
         response = json.loads(text)
         self.baton, results = response["baton"], response["results"]
-        assert len(results) == len(body["requests"]), text
+        assert len(results) == len(sent), text
         return results[:len(requests)]
 
     def run(self, method: str, statements: Any, end: str = "", is_pipelined: bool = False) -> Any:
