@@ -85,16 +85,18 @@ func (s *stream) useUpKey(ctx context.Context, key string) *Error {
 	if s.inTransaction {
 		s.abandon(true)
 	}
+	// The transaction gets a stream of its own, because PRAGMA query_only would refuse it.
+	own := stream{cluster: s.cluster, http: s.http, choice: s.choice, clusterID: s.clusterID}
 	d := delivery{request: request{statements: []statement{{sql: "BEGIN IMMEDIATE"}, {sql: "COMMIT"}}}, key: key,
-		staysOnNode: true, mayHaveCommitted: true, usesUpKey: true}
+		staysOnNode: true, mayHaveCommitted: true}
 	d.body = appendRequests(nil, d.statements, false)
-	answer, failure := s.attempt(ctx, &d)
-	if failure == nil {
-		if s.baton, failure = answer.baton, answer.err; failure == nil {
+	answer, failure := own.attempt(ctx, &d)
+	if s.http = own.http; failure == nil {
+		if own.baton, failure = answer.baton, answer.err; failure == nil {
 			return nil
 		}
 	}
-	s.abandon(true)
+	own.abandon(true)
 	if failure.Code == "IDEMPOTENCY_KEY_REUSED" {
 		return newError(codeUnavailable, "the response to an earlier attempt is stored, and has not been fetched")
 	}

@@ -63,7 +63,6 @@ type delivery struct {
 	mayHaveRun       bool // An attempt has had no definite response.
 	mayHaveCommitted bool
 	staysOnNode      bool
-	usesUpKey        bool   // The driver has made the request. See useUpKey.
 	baton            string // That of the last attempt.
 
 	mayRepeat  bool   // The transaction can be repeated if its stream is lost.
@@ -278,7 +277,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 			return answer, nil
 		}
 	}
-	if !d.continues && !d.usesUpKey {
+	if !d.continues {
 		if failure := s.temp.report(); failure != nil {
 			return reply{}, failure
 		}

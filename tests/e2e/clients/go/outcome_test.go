@@ -3,6 +3,7 @@
 package drivertests
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -90,6 +91,16 @@ func TestExpiredKeyIsReplacedOnlyIfNoAttemptMayHaveRun(t *testing.T) {
 		is(t, last(), lockstep.ErrOutcomeUnknown)
 		expect(t, db, "SELECT count(*) FROM expiring", "2")
 	}
+}
+
+func TestKeyIsUsedUpOnAConnectionThatMayNotWrite(t *testing.T) {
+	db, p := openProxied(t, "query_only=on")
+	p.arm(loseRequest, "DELETE", 1)
+	err := errorOf(db.Exec("WITH n AS (SELECT 1) DELETE FROM absent"))
+	if says(t, err, "no such table"); errors.Is(err, lockstep.ErrOutcomeUnknown) {
+		t.Fatal(err)
+	}
+	expect(t, db, "PRAGMA query_only", "1")
 }
 
 func TestReasonDecidesAboutARepeatInPlaceOfTheMessage(t *testing.T) {
