@@ -3,32 +3,39 @@
 
 A fixture is whole if every node returns the rows that the release returned, both before and after
 one more write, and if its idempotency keys, change feed, delivery mark, archive and backups
-still hold. Last, the requests under "afterwards", which may change the cluster, must get their
-responses.
+still hold. Then the requests under "afterwards", which may change the cluster, must get their
+responses, and last the programs under "commands" must end as expected, while the nodes still run.
+A fixture with empty "flags" has no nodes, only commands.
 A `*-killed-edges` fixture may instead ask for the migration step, without changing its files; with
 --previous the step is then carried out.
 The exit code is 1 if a fixture has an unexpected outcome.
 """
 import argparse
 import json
+import os
 import sqlite3
+import subprocess
 import sys
 import tempfile
 import threading
-from collections import defaultdict
+import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
 
 sys.dont_write_bytecode = True
 from support import (  # noqa: E402
-    ARCHIVE_SOURCE, RELEASES, NeedsMigrationStep, feed_at, request, restore, rows, running, sha256,
-    unpack, voters)
-from harness import BIN, Failure  # noqa: E402
+    ARCHIVE_SOURCE, RELEASES, NeedsMigrationStep, feed_at, request, restore, rows, run_program,
+    running, sha256, unpack, voters)
+from fixture import addresses_of, read_expected  # noqa: E402
+from harness import BIN, TIMEOUT, Failure  # noqa: E402
 
 NEW_ROW = "one more"
-# Several fixtures are checked at once, unless they need the same address.
-ADDRESS_LOCKS = defaultdict(threading.Lock)
+# A check mostly waits for elections, so several run at once, unless they need the same address.
+SLOTS = threading.Semaphore(8)
+ADDRESS_LOCKS = {}
+# A node with SQLite 3.46.1, which is the fallback, refuses change capture with these words.
+NO_CAPTURE = "reports wrong values for changed rows"
 
 
 class WrongData(Failure):
@@ -125,7 +132,27 @@ def compare_last_responses(node, requests):
                           f"with '{expected['contains']}', found {status} {str(response)[:200]}")
 
 
-def verify(nodes, expected):
+def compare_commands(binaries, scratch, commands):
+    """Only the exit code and a part of the output are fixed. With "waits", it tries again."""
+    for expected in commands:
+        deadline = time.monotonic() + (TIMEOUT if expected.get("waits") else 0)
+        problem = f"it is not true that {expected['about']}"
+        while True:
+            try:
+                done = run_program(binaries, scratch, *expected["command"])
+            except (OSError, subprocess.TimeoutExpired) as error:
+                raise Failure(f"{problem}: {error}") from None
+            output = done.stdout + done.stderr
+            if done.returncode == expected["exit_code"] and expected["contains"] in output:
+                break
+            if time.monotonic() >= deadline:
+                raise Failure(f"{problem}: {' '.join(expected['command'])} should exit with "
+                              f"{expected['exit_code']} and print '{expected['contains']}', but "
+                              f"exited with {done.returncode}: {output.strip()[-300:]}")
+            time.sleep(0.2)
+
+
+def verify_nodes(nodes, expected):
     compare_rows(nodes, expected["queries"])
     compare_feeds(nodes, expected.get("feeds", []), [])
     for key, value in expected.get("status", {}).items():
@@ -154,6 +181,13 @@ def verify(nodes, expected):
     compare_last_responses(nodes[0], expected.get("afterwards", []))
 
 
+def verify(binaries, scratch, expected):
+    with running(binaries, scratch, expected["flags"]) as nodes:
+        if nodes:
+            verify_nodes(nodes, expected)
+        compare_commands(binaries, scratch, expected.get("commands", []))
+
+
 def contents(folder):
     return {path: path.read_bytes() for path in folder.glob("*/**/*") if path.is_file()}
 
@@ -168,15 +202,14 @@ def run_migration_step(previous, scratch, flags):
 
 def check(binaries, fixture, previous):
     """Returns a description of the outcome, if it is an allowed one."""
-    expected = json.loads((fixture / "expected.json").read_text())
+    expected = read_expected(fixture)
     with tempfile.TemporaryDirectory(prefix="lockstep-release.") as name:
         scratch = Path(name)
         unpack(fixture, scratch)
         compare_restores(binaries, scratch, expected.get("restores", []))
         before = contents(scratch)
         try:
-            with running(binaries, scratch, expected["flags"]) as nodes:
-                verify(nodes, expected)
+            verify(binaries, scratch, expected)
             return "whole"
         except NeedsMigrationStep:
             if not fixture.name.endswith("-killed-edges"):
@@ -187,27 +220,27 @@ def check(binaries, fixture, previous):
         if previous is None:
             return "asks for the migration step"
         run_migration_step(previous, scratch, expected["flags"])
-        with running(binaries, scratch, expected["flags"]) as nodes:
-            verify(nodes, expected)
+        verify(binaries, scratch, expected)
         return "whole after the migration step"
 
 
-def locks_of(fixture):
-    flags = json.loads((fixture / "expected.json").read_text())["flags"].values()
-    addresses = [each[each.index(name) + 1] for each in flags
-                 for name in ("-http-addr", "-raft-addr")]
-    return [ADDRESS_LOCKS[address] for address in sorted(addresses)]
+def may_lack_capture(binaries):
+    version = subprocess.check_output([binaries / "lockstepd", "-version"], text=True)
+    return "(fallback)" in version and os.environ.get("CI") != "true"
 
 
-def outcome(binaries, fixture, previous, locks):
+def outcome(binaries, fixture, previous):
     """Returns whether the outcome is an allowed one, and its description."""
-    with ExitStack() as stack:
-        for lock in locks:
-            stack.enter_context(lock)
-        try:
+    try:
+        with ExitStack() as stack:
+            for address in sorted(addresses_of(read_expected(fixture))):
+                stack.enter_context(ADDRESS_LOCKS.setdefault(address, threading.Lock()))
+            stack.enter_context(SLOTS)
             return True, check(binaries, fixture, previous)
-        except Failure as failure:
-            return False, f"FAILED: {failure}"
+    except Failure as failure:
+        if NO_CAPTURE in str(failure) and may_lack_capture(binaries):
+            return True, "SKIPPED: it needs change capture, which the fallback lacks"
+        return False, f"FAILED: {failure}"
 
 
 def main():
@@ -224,12 +257,13 @@ def main():
     if not chosen:
         parser.error(f"no fixture in {options.releases} starts with '{options.prefix}'")
     failures = 0
-    with ThreadPoolExecutor(3) as pool:
-        outcomes = [pool.submit(outcome, options.bin.resolve(), fixtures[name],
-                                options.previous and options.previous.resolve(),
-                                locks_of(fixtures[name])) for name in chosen]
-        for name, future in zip(chosen, outcomes):
-            as_expected, text = future.result()
+    with ThreadPoolExecutor(len(chosen)) as pool:
+        # Clusters take longest, so they start first.
+        outcomes = {name: pool.submit(outcome, options.bin.resolve(), fixtures[name],
+                                      options.previous and options.previous.resolve())
+                    for name in sorted(chosen, key=lambda name: "/three-" not in name)}
+        for name in chosen:
+            as_expected, text = outcomes[name].result()
             failures += not as_expected
             print(f"{name}: {text}", flush=True)
     print(f"{len(chosen) - failures} of {len(chosen)} fixtures have the expected outcome")

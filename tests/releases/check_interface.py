@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Checks that the programs still offer the public interface of every earlier release.
 
-Each line of a list in RELEASE/surface/ names a flag, route, JSON key, metric, error or exit code,
-script, SQL function or part of a client's API that must still exist. The exit code is 1 if one is
-missing. A list that needs a missing tool is skipped, which with CI=true is a failure.
+Each line of a list in RELEASE/surface/ names a flag, route, header, JSON key, metric, error or exit
+code, script, SQL function or part of a client's API that must still exist. The exit code is 1 if
+one is missing. A list that needs a missing tool is skipped, which with CI=true is a failure.
 """
 import argparse
 import os
@@ -17,6 +17,7 @@ from observe_clients import missing_tools, observe_clients  # noqa: E402
 from observe_commands import (  # noqa: E402
     observe_commands, observe_configurations, observe_simulator_control)
 from observe_features import observe_features  # noqa: E402
+from observe_headers import ORIGIN, observe_headers  # noqa: E402
 from observe_http import observe_http  # noqa: E402
 from observe_recovery import SEALED_FLAGS, observe_recovery, write_sealed_files  # noqa: E402
 from observe_sql import observe_functions, observe_transactions  # noqa: E402
@@ -41,8 +42,9 @@ def observe(binaries, skipped):
             lists["exit-codes"].add(f"{node.stop()} lockstepd, on SIGTERM")
         write_sealed_files(scratch)
         flags += [*SEALED_FLAGS, "-namespace", "shop", "-db-wal-max-size", "512MiB",
-                  "-scrub-int", "7d"]
+                  "-scrub-int", "7d", "-statement-stats=true", "-http-allow-origin", ORIGIN]
         with running(binaries, scratch, {"sealed-node": flags}) as (node,):
+            observe_headers(node, lists)
             observe_transactions(node, lists)
             observe_functions(node, lists)
             observe_recovery(node, scratch, lists)

@@ -1,5 +1,6 @@
 """Lists the API of this checkout's clients, by running the programs in clients/."""
 import functools
+import os
 import re
 import shutil
 import subprocess
@@ -10,23 +11,25 @@ from support import RELEASES
 from harness import ROOT, TIMEOUT, Failure
 from requirements import go_problem
 
-# Each list of the Python package, and the module that it needs.
-PYTHON_LISTS = {"python": "sys", "python-sqlalchemy": "sqlalchemy", "python-django": "django"}
+# Each list of the Python package, and the modules that it needs.
+PYTHON_LISTS = {"python": "sys", "python-aio": "sys", "python-pytest": "pytest",
+                "python-sqlalchemy": "sqlalchemy", "python-sqlalchemy-aio": "sqlalchemy, greenlet",
+                "python-django": "django"}
 
 
 @functools.cache
-def python_with(module):
-    """Returns an interpreter that has the module, or None. Only Debian's sees its packages."""
+def python_with(modules):
+    """Returns an interpreter that has the modules, or None. Only Debian's sees its packages."""
     for python in filter(shutil.which, [sys.executable, "/usr/bin/python3"]):
-        if subprocess.run([python, "-c", f"import {module}"], capture_output=True).returncode == 0:
+        if subprocess.run([python, "-c", f"import {modules}"], capture_output=True).returncode == 0:
             return python
     return None
 
 
 def missing_tools():
     """Returns the names of the lists that this machine cannot make, each with the reason."""
-    missing = {name: f"Python has no module {module}; install python3-{module}"
-               for name, module in PYTHON_LISTS.items() if not python_with(module)}
+    missing = {name: f"Python cannot import {modules}; run 'ci/setup full-tests'"
+               for name, modules in PYTHON_LISTS.items() if not python_with(modules)}
     if problem := go_problem():
         missing["go"] = problem
     if not shutil.which("tsc"):
@@ -35,7 +38,9 @@ def missing_tools():
 
 
 def lines_of(command, folder, node):
-    done = subprocess.run(command, cwd=folder, text=True, stdin=subprocess.DEVNULL,
+    # The fixture of the pytest plugin starts the lockstepd that it finds on the PATH.
+    environment = os.environ | {"PATH": f"{node.binaries}:{os.environ['PATH']}"}
+    done = subprocess.run(command, cwd=folder, env=environment, text=True, stdin=subprocess.DEVNULL,
                           capture_output=True, timeout=4 * TIMEOUT)
     if done.returncode != 0:
         raise Failure(f"{' '.join(map(str, command))} exited with {done.returncode}: {done.stderr}")
@@ -46,9 +51,9 @@ def lines_of(command, folder, node):
 def observe_clients(node, scratch, lists, skipped):
     """The folder tls in `scratch` holds the files of `lockstep certs`."""
     programs = RELEASES / "clients"
-    for name, module in PYTHON_LISTS.items():
+    for name, modules in PYTHON_LISTS.items():
         if name not in skipped:
-            lists[name] = lines_of([python_with(module), "-B", programs / "python_api.py", name,
+            lists[name] = lines_of([python_with(modules), "-B", programs / "python_api.py", name,
                                     ROOT / "clients/python", node.http], scratch, node)
     if "go" not in skipped:
         lists["go"] = lines_of(["go", "run", ".", ROOT / "clients/go", node.http, scratch / "tls"],

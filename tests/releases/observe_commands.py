@@ -17,7 +17,7 @@ PROGRAMS = ["lockstepd", "lockstep", "lockstep-sim", "lockstep-check", "lockstep
             "lockstep-chaos"]
 SUBCOMMANDS = ["lockstepd import", "lockstepd restore", "lockstep certs", "lockstep restore",
                "lockstep-sim serve", "lockstep-sim test", "lockstep import",
-               "lockstep restore --cluster NODE"]
+               "lockstep restore --cluster NODE", "lockstep-sim merge"]
 HELPS = [f"{command} -h" for command in PROGRAMS + SUBCOMMANDS]
 VERSIONS = [f"{program} -version" for program in PROGRAMS]
 HISTORY = """{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}
@@ -56,6 +56,7 @@ connection = http.client.HTTPConnection(os.environ["LOCKSTEP_URL"].removeprefix(
 connection.request("POST", "/db/execute", '["CREATE TABLE t(v)"]')
 connection.getresponse()
 """,
+    "password.txt": "secret\n",
     "start.sql": "CREATE TABLE t(v); INSERT INTO t VALUES(0);\n",
     "race.py": """# Two threads lose an update. With an argument, it only reads, and ignores errors.
 import contextlib, json, os, sys, threading, urllib.request
@@ -111,17 +112,36 @@ COMMANDS = [
         "kill_app_after --database start.sql --check true --cdc-config feed"
         " --concurrent-transactions --stream-foreign-keys"]),
     "lockstep-sim test --seed 1 -- true", f"lockstep -e .help {HTTP}",
+    f"lockstep -e '.top time 5' {HTTP}", f"lockstep -e '.top reset' {HTTP}",
+    f"lockstep -u all -F password.txt -e 'SELECT 1' {HTTP}",
+    *(f"lockstep-sim {arguments}" for arguments in [
+        "--seed 1 --limit 5m --plan saved.plan", "--seed 2 --plan saved.plan",
+        "--replay saved.plan", "--seeds 1..2 --shard 0/2 --duration 1h --record first.json --json",
+        "merge first.json", "--seeds 1..2 --shard 1/2 --record second.json",
+        "--seeds 1..2 --shard 1/2 --record first.json",
+        "merge --json --output merged.json first.json second.json", "merge",
+        "merge first.json first.json", "--seeds 1..2 --record merged.json --require-coverage",
+        "--seeds 1..50 --jobs 1 --bug vote_not_persisted --fail-fast --record failed.json",
+        "merge --json failed.json",
+        "test --seed 1 --faults stall_retry --retry-limit 0 --sleep-limit 500ms --pause-limit 0"
+        " --timeout 2m --shrink-limit 0 --database start.sql --check true"
+        " -- python3 race.py calm"]),
 ]
 CONTROLS = ["kill-leader", "heal", "kill-follower", "heal", "kill?node=n2&for=1s", "heal",
             "partition", "heal", "stale-read", "heal", "lose-response", "lose-request", "heal",
             "lose-request", "heal", "kill-in-request", "heal", "pause-faults", "resume-faults",
             "advance?by=2s", "kill_leader", "heal", "kill_follower", "heal", "stale_read", "heal",
-            "lose_response", "heal", "lose_request", "heal", "kill_in_request", "heal"]
+            "lose_response", "heal", "lose_request", "heal", "kill_in_request", "heal",
+            "begin-suite", "test?name=a&phase=setup", "test?name=a&phase=run",
+            "test?name=a&phase=teardown", "test?name=a&phase=passed", "test?name=b&phase=run",
+            "test?name=b&phase=failed&error=wrong", "end-suite"]
 
 
 def flags_of(text):
     """Returns the flags that start a line of a help text, and all flags with two dashes."""
-    text = re.sub(r"lockstep-sim (--list-bugs|\(.*?\))", "", text)  # named by other programs
+    # These are flags of other commands.
+    text = re.sub(r"lockstep-sim (--list-bugs|\(.*?\))|INDEX of --events|wrote with --record", "",
+                  text)
     leading = re.findall(r"^  (-[\w-]+)(?:, (-[\w-]+))?", text, re.M)
     return ({flag for pair in leading for flag in pair if flag}
             | set(re.findall(r"(?<![\w-])--[a-z][\w-]*", text)))
@@ -160,7 +180,10 @@ def observe_commands(node, scratch, lists):
             if not re.match(rf"{program} \d+\.\d+\.\d+\S* .*commit \w+", done.stdout):
                 raise Failure(f"{command} prints no version and commit: {done.stdout!r}")
         elif "--json" in arguments and done.stdout.startswith("{"):
-            lists["answer-keys"] |= labelled(command, keys_of(json.loads(done.stdout)))
+            # The simulator's counters are no interface, except for their totals.
+            lists["answer-keys"] |= labelled(command, (
+                key for key in keys_of(json.loads(done.stdout))
+                if not re.match(r"counts\.(?!totals\.)", key)))
         elif "--trace-format" in arguments:
             for event in map(json.loads, re.findall(r"^{.*", done.stdout, re.M)):
                 lists["trace-keys"] |= labelled(event["kind"], keys_of(event))

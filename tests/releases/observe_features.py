@@ -26,7 +26,7 @@ FEED_QUERIES = ["since=0", "since=0&tables=t&blob_array", "since=0&fmt=sse", "si
                 "since=x", f"since=0&cluster_id={'1' * 32}", "since=0&since_timestamp=0",
                 "since=5&since_timestamp=1"]
 GUARDED_PATHS = ["/console/", "/db/changes?follow=false", "/replication", "/statements", "/v3",
-                 "/dump", "/health", "/version"]
+                 "/dump", "/health", "/version", "/top"]
 
 TEXT = {"type": "text", "value": "a"}
 SELECT = execute("SELECT ?, ?, ?, ?, ?, id FROM t LIMIT 1", {"type": "null"},
@@ -177,5 +177,8 @@ def observe_features(binaries, scratch, lists):
             for user in "all", "ui", "query", "status":
                 status, _ = node.request(path, None, as_user(user))
                 lists["routes"].add(f"GET {path} as {user} {status}")
+        for user in "leader-ops", "status":
+            status, _ = request(node, "DELETE", "/top", None, as_user(user))
+            lists["routes"].add(f"DELETE /top as {user} {status}")
     with running(binaries, scratch, {"idle": ["-transaction-idle-timeout", "1s"]}) as (node,):
         observe_idle_timeout(node, lists)

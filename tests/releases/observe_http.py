@@ -39,10 +39,17 @@ REQUESTS = [
     ("POST", "/v1/execute?fails", {"stmt": {"sql": "nonsense"}}),
     ("POST", "/v1/batch",
      {"batch": {"steps": [{"stmt": {"sql": "SELECT 1 AS n"}}, {"stmt": {"sql": "nonsense"}}]}}),
+    ("GET", "/top", None), ("GET", "/top?noleader&limit=1", None),
+    *(("GET", f"/top?sort={figure}", None) for figure in [
+        "calls", "time", "writer", "idle", "rows", "full_scans", "scan_steps", "pages", "conflicts",
+        "nonsense"]),
+    ("DELETE", "/top", None), ("DELETE", "/top?noleader", None),
 ]
 OWN_LISTS = {"/status": "status-keys", "/debug/vars": "debug-vars-keys"}
 # The values of these labels do not depend on what the node has done, so they are listed too.
 ENUMERATED_LABELS = {"outcome", "cause", "result"}
+# For these metrics, each combination of labels is listed.
+ENUMERATED_METRICS = {"lockstep_session_reads_total", "lockstep_status_warning"}
 
 
 def keys_of(value, path=""):
@@ -71,6 +78,8 @@ def observe_metrics(node, lists):
             lists["metric-labels"] |= labelled(name, (
                 f"{label}={value}" if label in ENUMERATED_LABELS else label
                 for label, value in re.findall(r'(\w+)="(.*?)"', labels)))
+        if name in ENUMERATED_METRICS:
+            lists["metric-labels"].add(f"{name} " + labels.replace('"', ""))
 
 
 def observe_status(node, section, lists):

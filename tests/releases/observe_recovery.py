@@ -2,7 +2,7 @@
 import json
 
 from observe_commands import HTTP, observe_exit_code
-from observe_http import observe_status
+from observe_http import observe_metrics, observe_status
 from support import running
 
 SEALED_FLAGS = ["-archive", "sealed-archive.json", "-auto-backup", "sealed-backup.json"]
@@ -25,6 +25,16 @@ COMMANDS = [
     "lockstep certs --ca tls renewed db1", UNDO, f"{UNDO} --dry-run",
     f"{UNDO} --table nowhere --yes", f"{UNDO} --table t --changed-rows keep --wait 1m --yes",
     f"{UNDO} --table t --changed-rows=revert --yes", f"{UNDO} --yes",
+]
+# These follow. The commit BEFORE is a wrong UPDATE, and a later one has changed one of its rows.
+UNDO_COMMIT = f"{RESTORE} --undo-commit BEFORE --cluster {HTTP}"
+UNDO_COMMIT_COMMANDS = [
+    f"{UNDO_COMMIT} --yes", f"{UNDO_COMMIT} --changed-rows=keep --dry-run",
+    f"{UNDO_COMMIT} --only inserted --changed-rows=keep --yes",
+    f"{UNDO_COMMIT} --only nonsense --yes",
+    f"{UNDO_COMMIT} --table plans --column plans.v --only updated --changed-rows=keep --user all"
+    " --password-file password.txt --yes",
+    f"{RESTORE} --undo-commit 999999 --cluster {HTTP} --yes",
 ]
 
 
@@ -53,6 +63,16 @@ def observe_recovery(node, scratch, lists):
     node.wait_until(lambda: node.status("archive.archived_index") >= dropped, "the archive")
     for command in COMMANDS:
         observe_exit_code(node, scratch, lists, command, str(before))
+    node.execute("CREATE TABLE plans(v)", "INSERT INTO plans VALUES(1), (2), (3)")
+    wrong = node.execute("UPDATE plans SET v = 0")
+    later = node.execute("UPDATE plans SET v = 9 WHERE rowid = 1")
+    node.wait_until(lambda: node.status("archive.archived_index") >= later, "the archive")
+    for command in UNDO_COMMIT_COMMANDS:
+        observe_exit_code(node, scratch, lists, command, str(wrong))
+    for section in "archive", "auto_backups":
+        node.wait_until(lambda: node.status(section).get("encryption", {}).get("needed_keys"),
+                        f"the needed keys in the status of {section}")
+        observe_status(node, section, lists)
 
     # A second cluster writes to the same targets.
     flags = ["-node-id", "1", *SEALED_FLAGS, "-auto-restore", "sealed-archive.json"]
@@ -64,3 +84,4 @@ def observe_recovery(node, scratch, lists):
     node.execute("INSERT INTO kept VALUES(1)")
     observe_with("archive", "error")
     observe_with("auto_backups", "last_error")
+    observe_metrics(node, lists)

@@ -6,7 +6,8 @@ from support import request, rows
 from hrana import Refused, Stream, execute
 
 SETTINGS = [{"stream_foreign_keys": True}, {"concurrent_transactions": True},
-            {"cluster_version": 999}, {"?": 1}]
+            {"cluster_version": 999}, {"?": 1},
+            *({"preferred_leaders": ids} for ids in (["1"], ["stranger"], ["1", "1"], []))]
 MOMENT = "'2026-03-29 01:30:45.123456'"
 PARIS = "'Paris;;;CET-1CEST,M3.5.0,M10.5.0/3'"
 ZONES = ["NULL", "'UTC+05:30'", "'-0800'", PARIS, "'Moved;0,7200;pxqqo0B;'"]
@@ -22,9 +23,10 @@ CALLS = [
     "bitxor(12, -10)", "round(cot(1), 9)", "rand() BETWEEN 0 AND 1",
     *(f"(SELECT {name}(column1) FROM (VALUES(1), (2), (NULL), (4.5)))"
       for name in ["var_pop", "var_samp", "stddev_pop", "stddev_samp"]),
-    *(f"(SELECT {name}(column1) FROM (VALUES(12), (NULL), (-10)))"
+    *(f"(SELECT {name}(column1) FROM (VALUES(12), (NULL), (-6)))"
       for name in ["any_value", "bit_and", "bit_or", "bit_xor"]),
-    "length(uuidv4())", "length(uuidv7())",
+    *(f"uuidv{version}() REGEXP '^[0-9a-f]{{12}}{version}[0-9a-f]{{3}}[89ab][0-9a-f]{{15}}$'"
+      for version in "47"),
     *(f"django_date_extract('{part}', '2027-01-01')"
       for part in [*DATE_UNITS, "iso_year", "week_day", "iso_week_day"]),
     *(f"django_time_extract('{part}', '01:30:45.123456')" for part in [*TIME_UNITS, "microsecond"]),

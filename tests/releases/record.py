@@ -2,7 +2,8 @@
 """Records the fixtures of a new release: its data directories, archive, backup and interface.
 
 The fixtures go to RELEASES/COMMIT, where COMMIT is what `lockstepd -version` reports. An existing
-release is never overwritten. The lists of the clients' interface need Go, Django and SQLAlchemy.
+release is never overwritten. The lists of the clients' interface need Go, tsc and the Python
+packages of `ci/setup full-tests`.
 """
 import argparse
 import json
@@ -38,7 +39,8 @@ ARCHIVE = {"type": "file", "sub": {"dir": "$SCRATCH/archive", "name": "shop"}, "
 BACKUP = {"version": 1, "type": "file", "interval": "200ms",
           "sub": {"dir": "$SCRATCH/backup", "name": "shop.sqlite.gz"}}
 STATUS_KEYS = ["store.cluster_id", *(f"store.settings.{name}" for name in (
-    "cluster_version", "foreign_keys", "stream_foreign_keys", "concurrent_transactions"))]
+    "cluster_version", "foreign_keys", "stream_foreign_keys", "concurrent_transactions",
+    "preferred_leaders"))]
 AFTERWARDS = [{"about": "a key is tied to its request", "target": "/db/execute",
                "headers": {"Idempotency-Key": "key-1"}, "body": ["DELETE FROM accounts"],
                "status": 422, "contains": "Idempotency-Key"}]
@@ -168,6 +170,8 @@ def write_backup_fixture(binaries, target, scratch, source):
         **{key: source[key] for key in ("written_by", "repeated_writes", "queries", "afterwards")},
         "restores": [{"about": "the backup", "source": backup, "arguments": [],
                       "sha256": sha256(file.read_bytes())}],
+        "commands": [{"about": "the backup passes its verification", "exit_code": 0, "contains": "",
+                      "command": ["lockstep", "restore", *backup, "--verify"]}],
         "flags": {"node1": flags}, "voters": {"1": True},
         "feeds": [{"position": source["feeds"][-1]["position"], "status": 410}]})
 

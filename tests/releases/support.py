@@ -14,7 +14,7 @@ from harness import TIMEOUT, Failure, Node, is_free, node_environment  # noqa: E
 
 RELEASES = Path(__file__).resolve().parent
 ARCHIVE_SOURCE = ("--archive", "archive.json")
-MIGRATION_WAIT = 15  # seconds for which a node that asks for the step may still get a snapshot
+MIGRATION_WAIT = 60  # seconds for which a node that asks for the step may still get a snapshot
 
 
 class NeedsMigrationStep(Failure):

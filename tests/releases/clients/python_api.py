@@ -1,12 +1,16 @@
 """Prints the public interface of the Python package, one fact on a line, for observe_clients.py.
 
-usage: python_api.py python|python-sqlalchemy|python-django PACKAGE_FOLDER NODE
+usage: python_api.py LIST PACKAGE_FOLDER NODE
+LIST is a key of LISTS.
 
 A change that breaks no caller, such as a new optional parameter, only adds lines.
 """
+import asyncio
 import importlib
 import inspect
+import os
 import re
+import subprocess
 import sys
 from pathlib import Path
 
@@ -14,8 +18,20 @@ LIST, FOLDER, NODE = sys.argv[1:]
 sys.path.insert(0, FOLDER)
 HOST, PORT = NODE.split(":")
 PLAIN = (bool, int, float, str, tuple, type(None))
-PROTOCOLS = ("__enter__", "__exit__", "__iter__", "__next__", "__getitem__", "__len__")
+PROTOCOLS = ("__enter__", "__exit__", "__iter__", "__next__", "__getitem__", "__len__",
+             "__aenter__", "__aexit__", "__aiter__")
 TLS_FILES = {"ca_file": "tls/ca.pem", "cert_file": "tls/client.pem", "key_file": "tls/client.key"}
+PROJECT = Path(FOLDER, "pyproject.toml").read_text()
+PLUGIN_TESTS = """import lockstep, pytest
+def foreign_keys(node):
+    return lockstep.connect(node.address).execute("PRAGMA foreign_keys").fetchone()[0]
+def test_the_fixture_lockstep_node_has_address_and_url(lockstep_node):
+    assert lockstep_node.url == f"http://{lockstep_node.address}"
+    assert foreign_keys(lockstep_node) == 0
+@pytest.mark.lockstep_flags("-fk")
+def test_the_marker_lockstep_flags_gives_it_flags(lockstep_node):
+    assert foreign_keys(lockstep_node) == 1
+"""
 
 
 def signature(name, function, skip=0):
@@ -79,12 +95,21 @@ def attempt(what, action):
         print(f"{what}: raises {type(error).__name__}")
 
 
+def entry_points(group):
+    section = PROJECT.partition(group)[2].partition("\n[")[0]
+    for name in re.findall(r'^"?([\w.]+)"? = ', section, re.M):
+        print(f"entry point {name}")
+
+
 def python():
     import lockstep
     module("lockstep")
     for hosts in (NODE, f"http://{NODE}", f"{NODE},{NODE}", [NODE], f"http://app:secret@{NODE}"):
         attempt(f"connect({hosts!r})",
                 lambda: lockstep.connect(hosts).execute("SELECT 1").fetchall())
+    for level in "session", "linearizable", "nonsense":
+        attempt(f"read_level={level}",
+                lambda: lockstep.connect(NODE, read_level=level).execute("SELECT 1").fetchall())
     connection = lockstep.connect(NODE, isolation_level=None)
     cursor = connection.execute("CREATE TABLE IF NOT EXISTS for_python(id INTEGER PRIMARY KEY)")
     for name, thing in (("Connection", connection), ("Cursor", cursor)):
@@ -97,9 +122,47 @@ def python():
         except lockstep.Error as error:
             print(f"{sql}: raises {type(error).__name__} with {error.code}, "
                   f"{error.sqlite_errorname}, {error.sqlite_errorcode}")
-    project = Path(FOLDER, "pyproject.toml").read_text()
-    for name in re.findall(r'^"?([\w.]+)"? = "lockstep\.sqlalchemy:', project, re.M):
-        print(f"entry point {name}")
+    entry_points('"sqlalchemy.dialects"]')
+
+
+def aio():
+    import lockstep.aio
+    # The constructors of these two are not public.
+    module("lockstep.aio", opaque=["Connection", "Cursor"])
+    for kind in lockstep.aio.Connection, lockstep.aio.Cursor:
+        for key in dir(kind):
+            name, member = f"lockstep.aio.{kind.__name__}.{key}", inspect.getattr_static(kind, key)
+            if not key.startswith("_") or key in PROTOCOLS:
+                print(f"{name} is a coroutine" if inspect.iscoroutinefunction(member) else name)
+                if inspect.isfunction(member) and key not in PROTOCOLS:
+                    signature(name, member, skip=1)
+
+    async def query(connection):
+        cursor = await connection.execute("SELECT 1")
+        for key in vars(cursor):
+            if not key.startswith("_"):
+                print(f"lockstep.aio.Cursor.{key}")
+        return [row async for row in cursor]
+
+    async def transaction():
+        connection = await lockstep.aio.connect(NODE, read_level="session", timeout=5)
+        try:
+            return await lockstep.aio.run_transaction(connection, query)
+        finally:
+            await connection.close()
+    attempt("a transaction", lambda: asyncio.run(transaction()))
+
+
+def pytest():
+    entry_points("pytest11]")
+    print("distribution", re.search(r'^name = "(.*)"', PROJECT, re.M)[1])
+    Path("test_plugin.py").write_text(PLUGIN_TESTS)
+    done = subprocess.run(
+        [sys.executable, "-B", "-m", "pytest", "-v", "--strict-markers", "-p",
+         "lockstep.pytest_plugin", "test_plugin.py"], stdout=subprocess.PIPE, text=True,
+        env=os.environ | {"PYTHONPATH": FOLDER, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"})
+    for name in re.findall(r"::(test_\w+) PASSED", done.stdout):
+        print(f"{name} passes")
 
 
 def sqlalchemy():
@@ -110,7 +173,9 @@ def sqlalchemy():
         with create_engine(url).connect() as connection:
             return connection.dialect.name, connection.execute(text("SELECT 1")).scalar()
     options = ["tls=false", "timeout=5", "node_timeout=1.5", "detect_types=1",
-               "check_same_thread=false", "isolation_level=IMMEDIATE", "unknown=1"]
+               "check_same_thread=false", "isolation_level=IMMEDIATE", "isolation_level=EXCLUSIVE",
+               "isolation_level=READ_COMMITTED", "foreign_keys=on", "foreign_keys=off",
+               "read_level=session", "unknown=1"]
     for url in (f"lockstep://{NODE}/", f"sqlite+lockstep://{NODE}",
                 f"lockstep://app:secret@{HOST},{HOST}:{PORT}/", f"lockstep://[{NODE},{NODE}]/",
                 f"lockstep:///?host={NODE}&host={NODE}",
@@ -122,6 +187,24 @@ def sqlalchemy():
                 lambda: create_engine(f"lockstep://{NODE}/?{name}={value}") and "accepted")
 
 
+def sqlalchemy_aio():
+    from sqlalchemy import text
+    from sqlalchemy.ext.asyncio import create_async_engine
+    module("lockstep.sqlalchemy.aio", opaque=["AsyncLockstepDialect"])
+    entry_points('"sqlalchemy.dialects"]')
+
+    async def query(url):
+        engine = create_async_engine(url)
+        try:
+            async with engine.connect() as connection:
+                return connection.dialect.name, await connection.scalar(text("SELECT 1"))
+        finally:
+            await engine.dispose()
+    for options in "", "?read_level=session&isolation_level=READ_COMMITTED":
+        url = f"lockstep+aio://{NODE}/{options}"
+        attempt(url, lambda: asyncio.run(query(url)))
+
+
 def django():
     from django import setup
     from django.conf import settings
@@ -130,7 +213,7 @@ def django():
                ("init_command", "PRAGMA recursive_triggers = ON; PRAGMA journal_mode = WAL"),
                *(("transaction_mode", mode) for mode in ("DEFERRED", "IMMEDIATE", "EXCLUSIVE")),
                ("cached_statements", 5), ("check_same_thread", False), ("isolation_level", None),
-               ("uri", True), ("unknown", 1)]
+               ("uri", True), ("read_level", "session"), ("unknown", 1)]
     used = [{"HOST": NODE}, {"HOST": f"{HOST},{HOST}", "PORT": PORT}, {"HOST": [NODE]},
             {"HOST": NODE, "NAME": "ignored", "USER": "app", "PASSWORD": "secret"},
             *({"HOST": NODE, "OPTIONS": {name: value}} for name, value in options)]
@@ -142,6 +225,7 @@ def django():
     setup()
     module("lockstep.django")
     module("lockstep.django.functions", ["zone_argument"])
+    module("lockstep.django.middleware", ["read_position_middleware"])
 
     def query(connection):
         with connection.cursor() as cursor:
@@ -149,8 +233,19 @@ def django():
                                         for name in ("foreign_keys", "recursive_triggers"))
     for each in used:
         attempt(each, lambda: query(connections[repr(each)]))
+
+    def cookies():
+        from django.http import HttpRequest, HttpResponse
+        from lockstep.django.middleware import read_position_middleware
+        session = connections[repr({"HOST": NODE, "OPTIONS": {"read_level": "session"}})]
+        view = read_position_middleware(lambda request: HttpResponse(query(session)))
+        return list(view(HttpRequest()).cookies)
+    attempt("the middleware's cookies", cookies)
     for each in parsed:
         attempt(each, lambda: connections[repr(each)].get_connection_params() and "accepted")
 
 
-{"python": python, "python-sqlalchemy": sqlalchemy, "python-django": django}[LIST]()
+LISTS = {"python": python, "python-aio": aio, "python-pytest": pytest,
+         "python-sqlalchemy": sqlalchemy, "python-sqlalchemy-aio": sqlalchemy_aio,
+         "python-django": django}
+LISTS[LIST]()
