@@ -177,14 +177,8 @@ Draft SqlGenerator::failing_statement() {
       return writing("INSERT INTO hr_bookings VALUES('one', 1, ?)", {tag()});
     case 8:
       return {.role = Role::release, .sql = "RELEASE unknown"};
-    default: {
-      // SQLite keeps the first row of the second form inside a transaction, and not outside.
-      const std::int64_t op = tag();
-      return writing(op % 2 == 0
-                         ? "INSERT INTO hr_bookings(seat, op) VALUES(1, ?), (NULL, 0)"
-                         : "INSERT OR IGNORE INTO hr_bookings(seat, op) VALUES(1, ?), ('two', 0)",
-                     {op});
-    }
+    default:
+      return writing("INSERT INTO hr_bookings(seat, op) VALUES(1, ?), (NULL, 0)", {tag()});
   }
 }
 
@@ -295,6 +289,10 @@ Drafts SqlGenerator::write() {
     }
     case 7:
       return {writing("INSERT INTO hr_extra(op) VALUES(?)", {tag()})};
+    case 8:
+      // This fails. SQLite keeps its first row inside a transaction, and not outside.
+      return {
+          writing("INSERT OR IGNORE INTO hr_bookings(seat, op) VALUES(1, ?), ('two', 0)", {tag()})};
     default:
       return {write_item()};
   }
