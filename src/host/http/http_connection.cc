@@ -1,7 +1,11 @@
 #include "host/http/http_connection.h"
 
 #include <linux/sockios.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 
@@ -44,6 +48,19 @@ std::uint64_t HttpConnection::untaken() {
   return ::ioctl(stream.socket().native_handle(), SIOCOUTQ, &bytes) == 0
              ? static_cast<std::uint64_t>(bytes)
              : 0;
+}
+
+Duration HttpConnection::age_of_input() {
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (::getsockopt(stream.socket().native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+    return Duration::zero();
+  return milliseconds(info.tcpi_last_data_recv);
+}
+
+bool HttpConnection::is_closed_by_client() {
+  pollfd watched{.fd = stream.socket().native_handle(), .events = POLLRDHUP, .revents = 0};
+  return ::poll(&watched, 1, 0) > 0;
 }
 
 const std::shared_ptr<const std::string>& HttpConnection::client_name() {

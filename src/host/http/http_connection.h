@@ -32,6 +32,10 @@ struct HttpConnection {
   [[nodiscard]] std::array<boost::asio::const_buffer, 2> unsent() const;
   // What the kernel has and the client's has not.
   [[nodiscard]] std::uint64_t untaken();
+  // How long ago the kernel received the last byte. Zero if the socket is not TCP.
+  [[nodiscard]] Duration age_of_input();
+  // Whether the client has closed the connection, or its own half of it.
+  [[nodiscard]] bool is_closed_by_client();
   // "host:port", made once.
   const std::shared_ptr<const std::string>& client_name();
   // For what every request does once.

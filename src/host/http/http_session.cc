@@ -38,6 +38,15 @@ constexpr std::string_view kContinue = "HTTP/1.1 100 Continue\r\n\r\n";
 // After an early refusal the client may still be sending; closing at once would reset the
 // connection before it has read the answer. So: read and discard for a while.
 constexpr Duration kLingerTimeout = seconds(2);
+// A node that was frozen finds requests whose clients have given up. Running such a write could
+// overwrite a newer one. A client that only closes its half of the connection is read sooner.
+constexpr Duration kUnreadWriteAgeMax = seconds(1);
+
+// A request whose header is incomplete has no method yet, and counts.
+bool may_change_cluster(const api::Request& request) {
+  return request.method != "GET" && request.method != "HEAD" && request.method != "OPTIONS" &&
+         !request.target.starts_with("/db/query") && !request.target.starts_with("/db/sql");
+}
 
 }  // namespace
 
@@ -233,6 +242,12 @@ void HttpSession::parse() {
                            std::to_string(most >> 20) + " MiB of memory (-max-memory)");
   // SQLite needs about half of the body again to execute it.
   if (!reserve(request_memory_, bytes + body_bytes / 2)) return refuse_for_room();
+  if (begins)
+    was_read_late_ =
+        may_change_cluster(parser.request()) && connection_->age_of_input() > kUnreadWriteAgeMax;
+  if (was_read_late_ && state != HttpParser::State::header &&
+      may_change_cluster(parser.request()) && connection_->is_closed_by_client())
+    return refuse(503, "dropped a write that had lain unread for over 1 s on a closed connection");
   if (state == HttpParser::State::body && body_bytes >= kFirstPartBytes &&
       api::comes_in_parts(parser.request()))
     body_rest_ = std::make_shared<HttpRest>(parser, buffer, [this] { read(); });

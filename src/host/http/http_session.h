@@ -104,6 +104,7 @@ class HttpSession : public std::enable_shared_from_this<HttpSession> {
   std::uint64_t untaken_ = 0;       // bytes that the client had not taken when we last looked
   bool reading_ = false;            // a read is under way
   bool continued_ = false;          // "100 Continue" was sent
+  bool was_read_late_ = false;      // The request's first bytes lay unread for too long.
   bool keep_alive_ = true;
   bool http_1_0_ = false;
   bool is_head_ = false;
