@@ -3,6 +3,8 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <vector>
 
 #include "base/rng.h"
 #include "sim/world/world.h"
@@ -21,6 +23,8 @@ class KeySender {
   World& world_;
   Rng rng_;
   std::uint64_t keys_ = 0;
+  std::vector<std::string> texts_;  // Of the keys. Every other one is dated.
+  std::uint64_t index_ = 0;         // The highest that a response has had.
 };
 
 }  // namespace lockstep::sim

@@ -27,7 +27,24 @@ bool KeyOracle::executes(const wire::Command& command, const sql::CommandResult&
                                      possible_));
     return false;
   }
+  const bool is_dated = key.starts_with("lockstep-after.");
+  if (is_dated && result.error.starts_with("the Idempotency-Key may have expired")) {
+    if (possible_ < std::min(retention_.count_min + 1, retention_.count_max))
+      violations_.report(
+          now_, "idempotency key kept for the wrong time",
+          fmt::format("key '{}' was refused because it may have expired, but only {} "
+                      "keys were stored",
+                      key, possible_));
+    if (key == stored.key) has_expired(stored, result);
+    return false;
+  }
   if (key <= stored.key && (is_numbered || !has_expired(stored, result))) return false;
+  if (is_dated) violations_.judged("idempotent request executed twice");
+  if (is_dated && key == stored.key)
+    violations_.report(now_, "idempotent request executed twice",
+                       fmt::format("key '{}' was dropped, and its request ran again although the "
+                                   "key says how old it is",
+                                   key));
   skip(command);
   if (!is_numbered) ++certain_;
   stored = {

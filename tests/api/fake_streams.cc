@@ -53,6 +53,9 @@ std::shared_ptr<ReadSession> Streams::new_read_session(
 bool Streams::has_stored_outcomes(StreamId /*id*/) const {
   std::abort();
 }
+bool Streams::has_unsealed_commit(StreamId /*id*/) const {
+  std::abort();
+}
 bool Streams::has_run_ahead(StreamId /*id*/) const {
   std::abort();
 }

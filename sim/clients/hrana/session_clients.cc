@@ -15,6 +15,7 @@
 #include "sim/clients/availability/service_oracle.h"
 #include "sim/clients/hrana/client_position.h"
 #include "sim/clients/hrana/program_client.h"
+#include "sim/clients/hrana/repeating_client.h"
 #include "sim/clients/interactive/hrana_messages.h"
 #include "sim/judges/session_reads/session_read_oracle.h"
 #include "sim/world/world.h"
@@ -252,6 +253,7 @@ bool has_session_clients(std::uint64_t seed, const Swarm& swarm) {
 
 void start_session_clients(World& world, TimePoint until) {
   std::make_shared<SessionClients>(world, until)->create_table();
+  if (!world.swarm().expires_keys) start_repeating_client(world, until);
 }
 
 }  // namespace lockstep::sim

@@ -12,7 +12,7 @@ class World;
 struct Swarm;
 
 [[nodiscard]] bool has_session_clients(std::uint64_t seed, const Swarm& swarm);
-// They begin no request after `until`.
+// Also starts the client of repeating_client.h. They begin no request after `until`.
 void start_session_clients(World& world, TimePoint until);
 
 }  // namespace lockstep::sim

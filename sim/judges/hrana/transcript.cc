@@ -72,7 +72,31 @@ bool can_only_roll_back(const std::vector<Statement>& statements) {
   return may_have_ended;
 }
 
-// A request that executes no write does not look its key up.
+// Whether a request with this key has ended a transaction on the writer.
+bool has_ended_on_writer(const std::vector<Transaction>& transactions, const std::string& key) {
+  return !key.empty() && std::ranges::any_of(transactions, [&key](const Transaction& each) {
+    return each.key == key && each.end != End::aborted &&
+           std::ranges::any_of(each.events, &Event::is_on_writer);
+  });
+}
+
+bool has_last_statement_failed(const Call& call, const Reply& reply) {
+  bool has_failed = false;
+  for (std::size_t i = 0; i < call.operations.size(); ++i)
+    for (const Outcome& outcome : reply.results[i])
+      if (!call.operations[i].steps.empty() && outcome.status != Outcome::Status::skipped)
+        has_failed = outcome.has_failed();
+  return has_failed;
+}
+
+// The ROLLBACK with which the server ends a transaction that follows a commit with a key.
+Event rollback_by_server() {
+  return {.statement = {.role = Role::rollback, .sql = "ROLLBACK"},
+          .outcome = {.status = Outcome::Status::ok},
+          .shown = Shown::status};
+}
+
+// An attempt that executes no write does not use its key up.
 bool skips_all_its_writes(const Call& call, const Reply& reply) {
   bool has_skipped = false;
   for (std::size_t i = 0; i < call.operations.size(); ++i) {
@@ -190,6 +214,14 @@ void Transcript::on_results(const Reply& reply) {
     is_usable_ = false;
     return;
   }
+  if (is_open() && has_ended_on_writer(transactions_, call_.key) &&
+      has_last_statement_failed(call_, reply)) {
+    on_executed(rollback_by_server());
+    state_ = State::failed;
+    is_lost_ = true;
+    is_loss_unknown_ = false;
+    may_be_closed_ = may_be_closed_ || has_objects();
+  }
   if (!call_.key.empty() && has_call_committed_ && is_open())
     report(kProtocolRule, "a request with a key has committed and left another transaction open");
   if (is_open() && std::ranges::any_of(current().events, has_written))
@@ -231,6 +263,8 @@ bool Transcript::on_operation(const Operation& operation, const std::vector<Outc
       outcomes.front().is_autocommit != is_autocommit())
     report(kProtocolRule, fmt::format("get_autocommit returned {}; expected {}",
                                       outcomes.front().is_autocommit, is_autocommit()));
+  if (operation.kind == close && is_open() && has_ended_on_writer(transactions_, call_.key))
+    on_executed(rollback_by_server());
   if (operation.kind == close && is_open()) end_transaction(End::aborted);
   track_stored_sql(operation);
   return true;

@@ -22,6 +22,11 @@ bool is_chained(const Condition& condition, std::size_t step) {
   return condition.kind == Condition::Kind::ok && condition.step == step - 1;
 }
 
+std::string_view text_of_step(const Step& step) {
+  return step.stored.text != nullptr ? std::string_view(*step.stored.text)
+                                     : wire::first_sql_of(step.command);
+}
+
 }  // namespace
 
 bool may_commit(const Pipeline& pipeline, bool in_transaction) {
@@ -74,8 +79,11 @@ std::size_t chain_length(const Pipeline& pipeline) {
 }
 
 Pipeline outline_of(const Pipeline& pipeline) {
-  Pipeline outline{.endpoint = pipeline.endpoint};
-  if (chain_length(pipeline) == 0) return outline;
+  Pipeline outline{.endpoint = pipeline.endpoint, .uses_stored_sql = pipeline.uses_stored_sql};
+  if (chain_length(pipeline) == 0) {
+    if (pipeline.closes()) outline.operations.emplace_back(Operation::Kind::close);
+    return outline;
+  }
   for (const Operation& operation : pipeline.operations) {
     std::vector<Step>& steps = outline.operations.emplace_back(operation.kind).steps;
     for (const Step& step : operation.steps)
@@ -88,9 +96,16 @@ Pipeline outline_of(const Pipeline& pipeline) {
 }
 
 sql::TransactionControl control_of(const Step& step) {
-  return sql::transaction_control_of(step.stored.text != nullptr
-                                         ? std::string_view(*step.stored.text)
-                                         : wire::first_sql_of(step.command));
+  return sql::transaction_control_of(text_of_step(step));
+}
+
+bool looks_like_write(std::string_view text) {
+  const std::string word = sql::first_word(text);
+  return sql::is_writing_word(word) || word == "with" || word == "pragma";
+}
+
+bool looks_like_write(const Step& step) {
+  return looks_like_write(text_of_step(step));
 }
 
 }  // namespace lockstep::api::hrana

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <string_view>
 
 #include "api/hrana/pipeline.h"
 #include "sql/stream/transaction_control.h"
@@ -28,6 +29,10 @@ namespace lockstep::api::hrana {
 
 // Returns `none` for a stored text that is not resolved.
 [[nodiscard]] sql::TransactionControl control_of(const Step& step);
+
+// Whether the first word allows the statement to write. A SELECT does not count.
+[[nodiscard]] bool looks_like_write(std::string_view text);
+[[nodiscard]] bool looks_like_write(const Step& step);
 
 [[nodiscard]] inline bool is_commit_or_rollback(sql::TransactionControl control) {
   return control == sql::TransactionControl::commit || control == sql::TransactionControl::rollback;

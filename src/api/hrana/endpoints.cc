@@ -6,9 +6,11 @@
 #include "api/hrana/baton.h"
 #include "api/hrana/between_nodes.h"
 #include "api/hrana/commit_analysis.h"
+#include "api/hrana/loss_reason.h"
 #include "api/hrana/lost_stream.h"
 #include "api/hrana/pipeline.h"
 #include "api/hrana/pipeline_run.h"
+#include "api/hrana/repeated_response.h"
 #include "api/hrana/sessions.h"
 #include "api/request/access.h"
 #include "api/request/aside.h"
@@ -83,23 +85,29 @@ node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipelin
           .read_session = exchange.read_session};
 }
 
-// The lookup fences `stream`, so a request with this key that has not committed by now never will.
+// The lookup fences the baton's stream, so a request with this key that has not committed by now
+// never will. Precondition: a baton has an owner.
 void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipeline,
-                   std::optional<node::StreamId> stream) {
+                   std::optional<Baton> baton, std::string_view reason) {
   node::Streams& streams = context.node.streams();
   if (!streams.can_own()) return pass_on(context, std::move(exchange));
   node::StreamRequest request = request_of(*exchange, pipeline);
-  auto done = [&context, &streams, exchange = std::move(exchange),
+  const auto stream = baton ? std::optional(baton->owner->stream) : std::nullopt;
+  auto done = [&context, &streams, exchange = std::move(exchange), baton = std::move(baton), reason,
                outline = outline_of(pipeline)](node::RequestEnd end) mutable {
     if (!end && end.error().kind == node::StreamError::Kind::busy && !streams.can_own())
       return serve_later(context, std::move(exchange), std::move(end.error().text));
     if (!end) return refuse(*exchange, failure_of(end.error()));
     if (*end)
       return exchange->responder.answer(
-          repeated_response(outline, client_options_of(exchange->request), **end));
-    refuse(*exchange, failure(kStreamExpired,
-                              "the stream has expired, and nothing was committed with this "
-                              "Idempotency-Key; run the transaction again"));
+          repeated_response(sessions_of(context), *exchange, outline, baton, **end));
+    Response response =
+        error_response(failure(kStreamExpired,
+                               "the stream has expired, and nothing was committed with this "
+                               "Idempotency-Key; run the transaction again"));
+    for (auto& [name, value] : response.headers)
+      if (name == kReasonHeader) value = reason;
+    exchange->responder.answer(std::move(response));
   };
   streams.find_key(std::move(request), stream, context.life.guard(std::move(done)));
 }
@@ -120,9 +128,10 @@ void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipelin
                         LostStream lost) {
   forget_position(*exchange);
   if (is_for_owner(*exchange)) return exchange->responder.answer(stream_missing(lost));
+  const std::string_view reason = reason_of({kStreamExpired, lost.cause});
   if (has_key(*exchange)) {
     if (lost.may_run) doubt_errors(*exchange, lost.cause);
-    return answer_by_key(context, std::move(exchange), pipeline, baton.owner->stream);
+    return answer_by_key(context, std::move(exchange), pipeline, std::move(baton), reason);
   }
   const bool is_long = exchange->request.body.size() >= kOffloadBytes();
   auto render = [pipeline = std::move(pipeline), baton = std::move(baton), lost = std::move(lost),
@@ -136,8 +145,9 @@ void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipelin
     return refused.body.take(response_head(pipeline.endpoint, next));
   };
   work_then(context, is_long, std::move(render),
-            [exchange = std::move(exchange)](std::string body) {
+            [exchange = std::move(exchange), reason](std::string body) {
               Response response = json_response(200, std::move(body));
+              response.headers.emplace_back(kReasonHeader, reason);
               if (client_options_of(exchange->request).loss)
                 response.headers.emplace_back("X-Lockstep-Stream", "lost");
               exchange->responder.answer(std::move(response));
@@ -231,7 +241,7 @@ void continue_stream(Context& context, ExchangePtr exchange, Pipeline pipeline) 
     if (!is_for_owner(*exchange) && !context.node.streams().can_own())
       return pass_on(context, std::move(exchange));
     if (has_key(*exchange))
-      return answer_by_key(context, std::move(exchange), pipeline, std::nullopt);
+      return answer_by_key(context, std::move(exchange), pipeline, std::nullopt, "fault");
     return refuse(*exchange, failure(kStreamExpired,
                                      "the stream has expired: the baton is malformed, another "
                                      "user's, or from an older release; the request was not "
@@ -285,6 +295,20 @@ void identify_writer(Context& context, ExchangePtr exchange) {
               }));
 }
 
+// The response gets an index for the client's keys (sql/idempotency/dated_key.h). A node that
+// serves the request for this one, or serves it again, has a later index, which stays.
+void report_index(Exchange& exchange, LogIndex applied) {
+  static constexpr char kIndexHeader[] = "X-Lockstep-Index";
+  std::shared_ptr<Outlet> outlet = exchange.responder.outlet();
+  exchange.responder = Responder(
+      [inner = std::move(exchange.responder), applied](Response&& response) mutable {
+        if (find_header(response.headers, kIndexHeader) == nullptr)
+          response.headers.emplace_back(kIndexHeader, to_string(applied));
+        inner.answer(std::move(response));
+      },
+      std::move(outlet));
+}
+
 // The code is kUnavailable only for a request outside a transaction that has had no effect.
 Failure failure_of_lost_reply(const Parsed& pipeline, const std::string& cause) {
   if (!pipeline && pipeline.error().code.name != kUnavailable.name) return pipeline.error();
@@ -310,6 +334,7 @@ void serve_pipeline(Context& context, ExchangePtr exchange) {
   if (const auto other = check_cluster(context, exchange->request))
     return refuse(*exchange,
                   failure(other->is_certain ? kWrongCluster : kUnavailable, other->message));
+  if (client_options_of(exchange->request).index) report_index(*exchange, context.node.applied());
   exchange->is_write = true;
   if (belongs_to_leader(context, *exchange)) return pass_on(context, std::move(exchange));
   identify_writer(context, std::move(exchange));

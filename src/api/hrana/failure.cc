@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "api/hrana/loss_reason.h"
 #include "api/json/json_response.h"
 #include "api/request/replies.h"
 
@@ -117,7 +118,10 @@ Response error_response(const Failure& failure) {
   body += R"("error":)";
   append_json_string(body, failure.message);
   body += '}';
-  return json_response(failure.code.status, std::move(body));
+  Response response = json_response(failure.code.status, std::move(body));
+  if (const std::string_view reason = reason_of(failure); !reason.empty())
+    response.headers.emplace_back(kReasonHeader, reason);
+  return response;
 }
 
 Response in_protocol_form(Response response) {

@@ -8,6 +8,8 @@
 
 #include "api/hrana/commit_analysis.h"
 #include "api/hrana/look_ahead.h"
+#include "api/hrana/loss_reason.h"
+#include "api/hrana/repeated_response.h"
 #include "api/hrana/response_body.h"
 #include "api/hrana/response_budget.h"
 #include "api/hrana/result_parts.h"
@@ -23,7 +25,6 @@
 #include "base/instruments.h"
 #include "base/no_memory.h"
 #include "node/stream/streams.h"
-#include "sql/idempotency/stored_outcomes.h"
 #include "sql/util/script.h"
 #include "sql/util/sql_text.h"
 #include "wire/command.h"
@@ -61,17 +62,20 @@ struct SequenceReader {
 class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
  public:
   PipelineRun(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline,
-              std::optional<Baton> baton, bool has_key)
+              std::optional<Baton> baton, const node::StreamRequest& request)
       : context_(exchange->context),
         streams_(context_.node.streams()),
         exchange_(std::move(exchange)),
         stream_(stream),
         pipeline_(std::move(pipeline)),
         baton_(std::move(baton)),
-        has_key_(has_key),
+        has_key_(request.key.has_value()),
         options_(client_options_of(exchange_->request)),
         loss_(baton_ ? baton_->loss : Loss::none),
-        body_(pipeline_.endpoint) {}
+        body_(pipeline_.endpoint) {
+    // A request that continues a transaction has a baton that works once, so no repeat runs here.
+    if (has_key_ && !(baton_ && baton_->in_transaction)) lookup_ = request;
+  }
 
   // Goes on until an operation has to wait, or all are done.
   void advance() {
@@ -141,6 +145,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     while (steps_.size() < operation().steps.size()) {
       if (step().condition.holds(steps_, is_autocommit())) return true;
       predictor_.passed(step());
+      has_missed_write_ = has_missed_write_ || (lookup_ && looks_like_write(step()));
       body_.add_step(std::nullopt);
       steps_.push_back(StepOutcome::skipped);
     }
@@ -182,6 +187,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       return streams_.describe(stream_, std::move(command), then(&PipelineRun::on_reply));
     if (sequence_ != nullptr) predictor_.passed(command.size());
     const std::string_view text = wire::first_sql_of(command);
+    may_miss_write_ =
+        lookup_ && (looks_like_write(text) || (sequence_ != nullptr && sequence_->bytes_left > 0));
     ends_transaction_ = is_commit_or_rollback(sql::transaction_control_of(text));
     if (!std::exchange(has_executed_, true) && loss_ != Loss::none &&
         sql::first_word(text) == "begin")
@@ -201,7 +208,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   bool may_send_parts() {
     using enum Operation::Kind;
     if (!options_.parts || pipeline_.endpoint != Endpoint::pipeline || sequence_ != nullptr ||
-        exchange_->responder.outlet() == nullptr || streams_.has_used_writer(stream_))
+        exchange_->responder.outlet() == nullptr || streams_.has_used_writer(stream_) ||
+        has_missed_write_)
       return false;
     return step().wants_rows && steps_.size() + 1 == operation().steps.size() &&
            std::ranges::all_of(std::span(pipeline_.operations).subspan(next_ + 1),
@@ -239,6 +247,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     // Some statements, such as INSERT OR FAIL, keep a part of their changes when they fail.
     const Kind kind = reply ? Kind::sql : reply.error().kind;
     if (kind == Kind::sql || kind == Kind::unknown) may_have_effect_ = true;
+    if (kind != Kind::sql) lookup_.reset();
+    has_last_failed_ = !reply;
+    if (std::exchange(may_miss_write_, false) && !reply) has_missed_write_ = true;
     if (parts_ != nullptr && parts_->lacked_memory())
       return record(std::unexpected(no_memory_for_result()));
     if (!reply) return record(std::unexpected(note_error(reply.error())));
@@ -284,6 +295,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   // Adds the outcome of the current step or operation to the response, and goes on.
   void record(Rendered result) {
+    if (!result && reason_.empty()) reason_ = reason_of(result.error());
     if (result && !budget_.grow(body_.size(), result->size()) && may_refuse_result())
       result = std::unexpected(no_memory_for_result());
     if (!result && !budget_.grow(body_.size(), result.error().message.size()) &&
@@ -303,16 +315,43 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   // A stream that the server has closed gets a baton too. Given null, some clients would send the
   // rest of their transaction to a new stream, where each statement commits by itself.
   std::string issue_baton() {
-    Baton next{.in_transaction = !is_autocommit(), .loss = loss_, .state = streams_.state(stream_)};
+    Baton next{.in_transaction = !is_autocommit() || has_rolled_back_,
+               .loss = has_rolled_back_ ? Loss::aborted : loss_,
+               .state = streams_.state(stream_)};
     const bool has_objects =
         next.state.has_connection || context_.sessions->has_stored_sql(stream_);
-    keeps_stream_ = has_objects || (next.in_transaction && loss_ == Loss::none);
+    keeps_stream_ = has_objects || (next.in_transaction && next.loss == Loss::none);
     if (keeps_stream_) next.owner = Baton::Owner{context_.self, stream_, has_objects};
     return context_.sessions->issue(std::move(next), exchange_->user);
   }
 
+  // The commits of a request with a key form one entry, which cannot hold an open transaction. A
+  // client that closes its stream, or whose script has failed, wants the commits and not the rest.
+  [[nodiscard]] bool must_roll_back() const {
+    return (pipeline_.closes() || has_last_failed_) && !has_rolled_back_ && !is_autocommit() &&
+           streams_.has_unsealed_commit(stream_) && !LOCKSTEP_BUG(failed_script_loses_commits);
+  }
+
+  // If the ROLLBACK fails, so does the whole request.
+  void roll_back() {
+    has_rolled_back_ = true;
+    streams_.execute(stream_, command_of("ROLLBACK"),
+                     context_.life.guard([self = shared_from_this()](const node::StatementReply&) {
+                       self->finish();
+                     }));
+  }
+
+  // The leader looks the key up at each step. Without a step, this attempt may have missed its
+  // writes only because an earlier attempt has committed them.
+  [[nodiscard]] bool must_look_up_key() const {
+    return lookup_ && has_missed_write_ && !streams_.has_used_writer(stream_) &&
+           (parts_ == nullptr || !parts_->has_sent()) && !LOCKSTEP_BUG(error_before_key_lookup);
+  }
+
   void finish() {
     CHECK(steps_.empty() && sequence_ == nullptr && !has_run_ahead_);
+    if (must_roll_back()) return roll_back();
+    if (!must_look_up_key()) lookup_.reset();
     std::optional<std::string> baton;
     if (!pipeline_.closes()) baton = issue_baton();
     const bool is_long =
@@ -333,8 +372,12 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   void end_request(Finished finished) {
     response_ = std::move(finished.body);
-    if (auto end = streams_.try_end_request(stream_)) return respond(std::move(*end));
-    streams_.end_request(stream_, std::move(finished.results), then(&PipelineRun::respond));
+    std::optional<node::RequestEnd> end = streams_.try_end_request(stream_);
+    if (!end)
+      return streams_.end_request(stream_, std::move(finished.results),
+                                  then(&PipelineRun::respond));
+    if (!lookup_) return respond(std::move(*end));
+    streams_.find_key(std::move(*lookup_), std::nullopt, then(&PipelineRun::respond));
   }
 
   void respond(node::RequestEnd end) {
@@ -342,13 +385,14 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     const bool is_repeated = end && end->has_value();
     const bool had_no_effect =
         end ? !is_repeated && !may_have_effect_
-            : (end.error().kind == Kind::aborted || end.error().kind == Kind::closed) &&
+            : (end.error().kind == Kind::aborted || end.error().kind == Kind::closed ||
+               (lookup_ && end.error().kind == Kind::busy)) &&
                   (has_key_ || !may_have_effect_);
     // Without a key, earlier statements of the request may have committed by themselves.
     if (!end && !has_key_ && !had_no_effect) end.error().kind = Kind::unknown;
     const bool starts_again = (!baton_ || !baton_->owner) && had_no_effect && !streams_.can_own() &&
                               (parts_ == nullptr || !parts_->has_sent());
-    if (!keeps_stream_ || !end || is_repeated || starts_again)
+    if (!keeps_stream_ || !end || is_repeated || starts_again || has_rolled_back_)
       streams_.close(stream_, keeps_stream_ ? "its last request failed" : "its client closed it");
     if (starts_again) {
       if (baton_) context_.sessions->give_back(*baton_, exchange_->user);
@@ -356,9 +400,13 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
                          transient_cause_.value_or("the leader has changed"));
     }
     budget_.release();
-    exchange_->responder.answer(!end          ? error_response(note_error(end.error()))
-                                : is_repeated ? repeated_response(pipeline_, options_, **end)
-                                              : finished_response(std::move(response_)));
+    if (!end) return exchange_->responder.answer(error_response(note_error(end.error())));
+    if (is_repeated)
+      return exchange_->responder.answer(
+          repeated_response(*context_.sessions, *exchange_, pipeline_, baton_, **end));
+    Response response = finished_response(std::move(response_));
+    if (!reason_.empty()) response.headers.emplace_back(kReasonHeader, reason_);
+    exchange_->responder.answer(std::move(response));
   }
 
   Context& context_;
@@ -378,6 +426,14 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   bool ended_while_closed_ = false;
   bool may_have_effect_ = false;
   std::optional<std::string> transient_cause_;
+  std::string_view reason_;  // Of the first error that has one.
+  bool has_last_failed_ = false;
+  bool has_rolled_back_ = false;  // See must_roll_back().
+
+  // For must_look_up_key(). A fault empties it, because the client then sends the request again.
+  std::optional<node::StreamRequest> lookup_;
+  bool has_missed_write_ = false;  // A statement that may write has failed or was skipped.
+  bool may_miss_write_ = false;    // That is so if the current statement fails.
 
   std::size_t next_ = 0;            // The index of the current operation.
   std::vector<StepOutcome> steps_;  // Those of the current batch that are done.
@@ -392,43 +448,6 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   ResponseBudget budget_{context_.options};
 };
 
-// Returns nullopt for a step that was skipped.
-std::optional<Rendered> render_stored(const sql::StoredOutcomes& stored, std::size_t step,
-                                      const ResultFormat& format) {
-  if (step < stored.earlier_statements) return render_result({}, format).value();
-  if (step - stored.earlier_statements >= stored.outcomes.size()) return std::nullopt;
-  const sql::StatementOutcome& outcome = stored.outcomes[step - stored.earlier_statements];
-  if (const auto* const error = std::get_if<sql::SqlError>(&outcome.result.outcome))
-    return Rendered(
-        std::unexpected(failure_of({node::StreamError::Kind::sql, error->text, error->code})));
-  return render_result(outcome, format).value();
-}
-
-// The chain has used the writer, and has left no transaction open.
-ResponseBody render_chain(const Pipeline& pipeline, const ClientOptions& options,
-                          const sql::StoredOutcomes& stored) {
-  ResponseBody body(pipeline.endpoint);
-  const Operation& first = pipeline.operations.front();
-  const bool is_batch = first.kind == Operation::Kind::batch;
-  if (is_batch) body.begin_batch();
-  for (std::size_t i = 0; i < first.steps.size(); ++i) {
-    ResultFormat format{.wants_rows = first.steps[i].wants_rows,
-                        .updates_or_deletes = first.steps[i].updates_or_deletes(),
-                        .has_exact_text = options.bytes};
-    if (pipeline.endpoint == Endpoint::cursor) format.cursor_step = i;
-    std::optional<Rendered> result = render_stored(stored, i, format);
-    is_batch ? body.add_step(std::move(result)) : body.add(first.kind, std::move(result).value());
-  }
-  if (is_batch) body.end_batch();
-  for (const Operation& operation : std::span(pipeline.operations).subspan(1)) {
-    if (operation.kind == Operation::Kind::get_autocommit)
-      body.add_autocommit(true, options.writer ? std::optional(true) : std::nullopt);
-    else
-      body.add(operation.kind, "");
-  }
-  return body;
-}
-
 }  // namespace
 
 void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline,
@@ -439,24 +458,11 @@ void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline
   if (has_key && (!baton || baton->loss == Loss::none) &&
       kResponseBytesMax() >= kChainResponseBytesMax)
     request.chain_length = static_cast<std::uint32_t>(chain_length(pipeline));
-  exchange->context.node.streams().begin_request(stream, std::move(request));
-  std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline), std::move(baton),
-                                has_key)
-      ->advance();
-}
-
-Response repeated_response(const Pipeline& pipeline, const ClientOptions& options,
-                           const std::string& stored) {
-  std::string head = response_head(pipeline.endpoint, std::nullopt);
-  if (!sql::are_outcomes(stored)) return finished_response(std::move(head) + stored);
-  // Only a loaded file can have outcomes that do not fit the request.
-  const Result<sql::StoredOutcomes> outcomes = sql::decode_outcomes(stored);
-  if (!outcomes ||
-      outcomes->earlier_statements + outcomes->outcomes.size() > chain_length(pipeline))
-    return error_response(failure(kAlreadyCommitted,
-                                  "this request was carried out before, but its stored results "
-                                  "cannot be read; treat it as a success"));
-  return finished_response(render_chain(pipeline, options, *outcomes).take(std::move(head)));
+  node::Streams& streams = exchange->context.node.streams();
+  const auto run = std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline),
+                                                 std::move(baton), request);
+  streams.begin_request(stream, std::move(request));
+  run->advance();
 }
 
 }  // namespace lockstep::api::hrana

@@ -19,6 +19,8 @@ ClientOptions client_options_of(const Request& request) {
       options.bytes |= word == "bytes";
       options.loss |= word == "loss";
       options.parts |= word == "parts";
+      options.index |= word == "index";
+      options.resume |= word == "resume";
     }
   }
   return options;

@@ -17,6 +17,8 @@ struct ClientOptions {
   bool bytes = false;     // The exact bytes of text that is not UTF-8.
   bool loss = false;      // Whether a stream was lost with its node.
   bool parts = false;     // A large result, while it is being read.
+  bool index = false;     // A committed log index, for the client's idempotency keys.
+  bool resume = false;    // A baton with a stored response.
 };
 
 // Unknown words are ignored, so that a later client works with this server.

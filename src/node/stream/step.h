@@ -85,6 +85,7 @@ struct StepReply {
   bool has_lost_connection = false;  // If the stream had TEMP objects, they are gone.
 
   // The rest is for Status::done. The first commands have run, and all but the last succeeded.
+  // With Status::known, `is_recorded` says that `state` is the one stored with the response.
   sql::CommandResult results = {};
   std::vector<Details> details = {};
   sql::StreamState state = {};

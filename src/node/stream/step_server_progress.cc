@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "node/stream/step_codec.h"
 #include "node/stream/step_server_guest.h"
+#include "sql/idempotency/dated_key.h"
 #include "sql/idempotency/stored_outcomes.h"
 #include "sql/long_result.h"
 #include "sql/stream/transaction_control.h"
@@ -63,7 +64,12 @@ StepReply StepServer::key_reply(sql::StreamProgress& progress) const {
   StepReply reply{.status = StepReply::Status::known,
                   .error = {known.key_taken ? key_taken : sql, known.error}};
   if (known.first_done != LogIndex{}) reply.error.kind = repeated;
+  if (known.error == sql::kKeyExpiredError) reply.error.kind = unknown;
   if (reply.error.kind == sql) reply.error.sqlite_code = kSqliteFull;  // The key has no room.
+  if (auto state = sql::stream_state_in(known)) {
+    reply.state = std::move(*state);
+    reply.is_recorded = true;
+  }
   reply.response = sql::stored_bytes_in(std::move(known));
   // A loaded file can bring outcomes to a cluster whose members cannot all read them.
   if (reply.response && sql::are_outcomes(*reply.response) &&

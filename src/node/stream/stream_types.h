@@ -78,10 +78,15 @@ struct StreamRequest {
   std::shared_ptr<ReadSession> read_session = nullptr;
 };
 
-// The response that the key's request had the first time, or nullopt if it was not carried out
-// before. For a chain it may be the outcomes (sql/idempotency/stored_outcomes.h). An error replaces
-// the results of all statements of the request.
-using RequestEnd = std::expected<std::optional<std::string>, StreamError>;
+// What the first attempt of a request has stored with its key.
+struct StoredResponse {
+  std::string bytes;  // For a chain they may be the outcomes (sql/idempotency/stored_outcomes.h).
+  std::optional<sql::StreamState> state = {};  // That of its stream afterwards, if it is known.
+};
+
+// It holds nullopt if the request was not carried out before. An error replaces the results of all
+// statements of the request.
+using RequestEnd = std::expected<std::optional<StoredResponse>, StreamError>;
 using RequestEndFn = std::move_only_function<void(RequestEnd)>;
 
 struct StreamsStatus {

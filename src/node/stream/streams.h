@@ -113,6 +113,9 @@ class Streams {
   [[nodiscard]] bool has_run_ahead(StreamId id) const;
   // Whether the current request has committed, and its key has stored its short outcomes.
   [[nodiscard]] bool has_stored_outcomes(StreamId id) const;
+  // Whether the current request has ended a transaction on the writer that waits for end_request().
+  // The request then fails as a whole unless it ends outside a transaction.
+  [[nodiscard]] bool has_unsealed_commit(StreamId id) const;
   void describe(StreamId id, std::string command, StatementFn done);
   // `response` is stored with the key if the request has one and has committed something.
   void end_request(StreamId id, std::string response, RequestEndFn done);

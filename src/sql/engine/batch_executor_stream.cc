@@ -184,8 +184,8 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
              end_stream(std::move(progress), is_rolled_back ? StreamEnd::undo : StreamEnd::commit));
   // Nothing is sealed after a rollback, so a key would end up in another write's entry.
   if (is_rolled_back) return progress;
-  if (outcomes) TRY(store_key(work.key_command, work.key_digest, *outcomes));
-  if (work.remember) TRY(store_key(work.key_command, work.key_digest, *work.remember));
+  if (const std::optional<CommandResult>& stored = outcomes ? outcomes : work.remember)
+    TRY(store_key(work.key_command, work.key_digest, with_stream_state(*stored, progress.state)));
   if (work.stores_fence && !has_fence) TRY(store_key(work.fence_command, 0, {}));
   return progress;
 }

@@ -71,9 +71,10 @@ Result<std::optional<CommandResult>> WriteSession::run_batched(const WriteReques
         {.command = std::string(request.command), .keys = std::move(trace.keys)});
   progress.executed.push_back({.outcome = std::move(outcome)});
   if (!key.key.empty() && !LOCKSTEP_BUG(batched_key_not_stored)) {
-    const auto stored = outcomes_to_store(statement.earlier_statements, progress.executed);
+    auto stored = outcomes_to_store(statement.earlier_statements, progress.executed);
     if (!stored) return fail(kNeedsHold, "the statement has a long result");
-    const Status remembered = remember(key, statement.key_digest, *stored, batch);
+    const Status remembered = remember(
+        key, statement.key_digest, with_stream_state(std::move(*stored), progress.state), batch);
     if (!remembered && remembered.error().code == Errc::over_quota)
       return fail(kNeedsHold, "the database is nearly full");
     TRY(remembered);

@@ -12,6 +12,7 @@
 #include "base/instruments.h"
 #include "sql/answer_codec.h"
 #include "sql/exec/own_tables.h"
+#include "sql/idempotency/dated_key.h"
 #include "sql/idempotency/key_errors.h"
 #include "sql/util/row_values.h"
 #include "wire/joined_command.h"
@@ -168,6 +169,11 @@ Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& com
       TRY_ASSIGN(const bool is_in_doubt, may_have_forgotten(*earliest));
       if (is_in_doubt) return whole_error(std::string(wire::kMayHaveRun));
     }
+    if (const auto before = index_before_key(command.key)) {
+      TRY_ASSIGN(const bool is_in_doubt, may_have_dropped_key_after(*before));
+      if (is_in_doubt && !LOCKSTEP_BUG(dropped_key_taken_as_unused))
+        return whole_error(std::string(kKeyExpiredError));
+    }
   }
   return std::nullopt;
 }
@@ -183,6 +189,22 @@ Result<bool> KeyedAnswers::may_have_forgotten(LogIndex index) {
   TRY_ASSIGN(const int code, step(row));
   const bool is_later =
       code == SQLITE_ROW && sqlite3_column_int64(row, 0) >= as_integer(index.value);
+  sqlite3_reset(row);
+  return is_later;
+}
+
+// A client's row is never overwritten, so every row that outlives it was written after it. A load
+// numbers the rows from 1 again, so a full table counts as one that has lost rows.
+Result<bool> KeyedAnswers::may_have_dropped_key_after(LogIndex index) {
+  const auto oldest = index_->oldest();
+  if (!oldest) return false;
+  if (index_->newest() < (oldest->id == 1 ? retention_.count_max : retention_.count_min + 1))
+    return false;
+  TRY_ASSIGN(sqlite3_stmt* const row, statement(entry_from));
+  sqlite3_bind_int64(row, 1, oldest->id);
+  TRY_ASSIGN(const int code, step(row));
+  const bool is_later =
+      code == SQLITE_ROW && std::cmp_greater(sqlite3_column_int64(row, 0), index.value);
   sqlite3_reset(row);
   return is_later;
 }

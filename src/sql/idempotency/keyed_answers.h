@@ -80,6 +80,8 @@ class KeyedAnswers {
   Result<std::optional<std::int64_t>> row_to_replace(const wire::Command& command);
   // Whether a row that the entry at `index` or a later one has written may have expired.
   Result<bool> may_have_forgotten(LogIndex index);
+  // The same for a client's key that an entry after `index` has stored (dated_key.h).
+  Result<bool> may_have_dropped_key_after(LogIndex index);
   Status forget_row(std::int64_t id);
   Status forget_oldest(WallTime now);
   static void on_rollback(void* self);

@@ -1,5 +1,6 @@
 #include "sql/idempotency/stored_outcomes.h"
 
+#include <charconv>
 #include <utility>
 
 #include "base/bugs.h"
@@ -66,6 +67,45 @@ bool read_outcome(Decoder& in, StatementOutcome& outcome) {
   return in.ok();
 }
 
+std::string text_of_state(const StreamState& state) {
+  std::string text;
+  const auto add = [&text](std::string_view field) { text.append(field).push_back('\0'); };
+  add(std::to_string(state.counters.last_insert_id));
+  add(std::to_string(state.counters.rows_affected));
+  add(std::to_string(state.total_changes));
+  add(!state.foreign_keys ? "" : *state.foreign_keys ? "1" : "0");
+  for (const auto& [name, value] : state.pragmas) {
+    // It ends with the transaction, but only the stream's owner removes it.
+    if (name == "defer_foreign_keys") continue;
+    add(name);
+    add(value);
+  }
+  return text;
+}
+
+std::optional<StreamState> parse_state(std::string_view text) {
+  if (!text.ends_with('\0')) return std::nullopt;
+  bool is_valid = true;
+  const auto next = [&] {
+    is_valid = is_valid && !text.empty();
+    const std::string_view field = text.substr(0, text.find('\0'));
+    if (!text.empty()) text.remove_prefix(field.size() + 1);
+    return field;
+  };
+  StreamState state;
+  for (std::int64_t* const number :
+       {&state.counters.last_insert_id, &state.counters.rows_affected, &state.total_changes}) {
+    const std::string_view field = next();
+    is_valid = is_valid && std::from_chars(field.begin(), field.end(), *number).ec == std::errc();
+  }
+  if (const std::string_view field = next(); !field.empty()) state.foreign_keys = field == "1";
+  while (!text.empty()) {
+    const std::string_view name = next();
+    state.pragmas.emplace(name, next());
+  }
+  return is_valid ? std::optional(std::move(state)) : std::nullopt;
+}
+
 }  // namespace
 
 CommandResult response_to_store(std::string response) {
@@ -84,6 +124,25 @@ std::optional<CommandResult> outcomes_to_store(std::uint32_t earlier_statements,
     if (!write_outcome(out, each.outcome) || out.size() > kOutcomesBytesMax) return std::nullopt;
   if (out.size() + kAnswerOverheadBytes > KeyedAnswers::stored_bytes_max()) return std::nullopt;
   return with_one_cell(kColumns, out.take());
+}
+
+CommandResult with_stream_state(CommandResult stored, const StreamState& state) {
+  if (state.has_connection || stored.statements.empty()) return stored;
+  Rows& rows = std::get<Rows>(stored.statements.front().outcome);
+  const auto* const response = std::get_if<Bytes>(&rows.cells.front());
+  const std::size_t bytes =
+      (response != nullptr ? response->value : std::get<std::string>(rows.cells.front())).size();
+  std::string text = text_of_state(LOCKSTEP_BUG(replay_loses_counters) ? StreamState{} : state);
+  if (bytes + text.size() + kAnswerOverheadBytes <= KeyedAnswers::stored_bytes_max())
+    rows.columns = Columns{Column{.name = rows.columns[0].name, .type = std::move(text)}};
+  return stored;
+}
+
+std::optional<StreamState> stream_state_in(const CommandResult& stored) {
+  if (stored.statements.size() != 1) return std::nullopt;
+  const auto* const rows = std::get_if<Rows>(&stored.statements.front().outcome);
+  if (rows == nullptr || rows->columns.size() != 1) return std::nullopt;
+  return parse_state(rows->columns[0].type);
 }
 
 std::optional<std::string> stored_bytes_in(CommandResult stored) {

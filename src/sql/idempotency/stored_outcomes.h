@@ -13,6 +13,10 @@
 //           i64 last_insert_rowid, i64 rows changed, and a bool. If that is true, there follow a
 //           string with an answer of one statement, and then u32 code for an error, or a string
 //           with the declared type of each column for rows.
+//
+// The type of the cell's column is empty, or has the stream's state after the request. Release
+// 0.4.0 ignores it. Each of its fields ends with a zero byte: last_insert_rowid(), changes() and
+// total_changes() in decimal; foreign_keys as 0, 1 or nothing; the name and value of each PRAGMA.
 #pragma once
 
 #include <cstdint>
@@ -36,6 +40,10 @@ struct StoredOutcomes {
 // Returns nullopt unless the outcomes are short enough for a key and for a receipt.
 [[nodiscard]] std::optional<CommandResult> outcomes_to_store(
     std::uint32_t earlier_statements, std::span<const ExecutedStatement> executed);
+// Adds the state to a result of the two functions above, unless the stream has a connection of its
+// own or the result would become too long to store.
+[[nodiscard]] CommandResult with_stream_state(CommandResult stored, const StreamState& state);
+[[nodiscard]] std::optional<StreamState> stream_state_in(const CommandResult& stored);
 // The response or the encoded outcomes in what a key has stored, if it has either.
 [[nodiscard]] std::optional<std::string> stored_bytes_in(CommandResult stored);
 

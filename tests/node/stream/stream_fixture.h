@@ -108,7 +108,7 @@ class StreamScenario : public WriteDrama {
   }
   static std::string text_of(const node::RequestEnd& end, const std::string& otherwise) {
     if (!end) return "request " + text_of(end.error());
-    return *end ? "stored: " + **end : otherwise;
+    return *end ? "stored: " + (*end)->bytes : otherwise;
   }
   static std::string text_of(const node::StatementReply& reply) {
     if (!reply) return text_of(reply.error());

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "sql/answer_codec.h"
+#include "sql/idempotency/dated_key.h"
 #include "tests/sql/support/support.h"
 #include "wire/joined_command.h"
 
@@ -261,6 +262,37 @@ TEST(KeyedAnswers, a_queued_batch_runs_once_however_many_keys_follow_it) {
   EXPECT_EQ(rig.query({"SELECT v FROM n"}), "v [] 2");
   EXPECT_EQ(error_of(next_batch()), "");
   EXPECT_EQ(rig.query({"SELECT v FROM n"}), "v [] 3");
+}
+
+TEST(KeyedAnswers, a_request_with_a_dated_key_runs_once_however_many_keys_follow_it) {
+  for (int earlier = 0; earlier < 30; earlier += 7) {
+    Rig rig({.keys = {.count_min = 8, .count_max = 12}});
+    rig.run({"CREATE TABLE n AS SELECT 0 AS v"});
+    for (int i = 0; i < earlier; ++i) rig.run({"SELECT 1"}, keyed("earlier " + std::to_string(i)));
+    const auto next_request = [&rig] {
+      return command({kAdd},
+                     keyed("lockstep-after." + to_string(rig.database->status().applied) + ".a"));
+    };
+    const std::string request = next_request();
+    const std::string unsent = command(
+        {kAdd}, keyed("lockstep-after." + to_string(rig.database->status().applied) + ".b"));
+    ASSERT_EQ(rig.writer->write(request).value().error, "");
+    for (int later = 1; later < 20; ++later) {
+      rig.run({"SELECT 1"}, keyed(std::to_string(later)));
+      EXPECT_EQ(rig.writer->write(request).value().error, later < 12 ? "" : kKeyExpiredError)
+          << earlier << " earlier and " << later << " later keys";
+    }
+    EXPECT_EQ(rig.writer->write(unsent).value().error, kKeyExpiredError);
+    EXPECT_EQ(rig.writer->write(next_request()).value().error, "");
+    EXPECT_EQ(rig.query({"SELECT v FROM n"}), "v [] 2");
+  }
+}
+
+TEST(KeyedAnswers, only_a_key_of_the_exact_form_is_dated) {
+  EXPECT_EQ(index_before_key("lockstep-after.41.a.b"), LogIndex{41});
+  for (const char* key : {"41.a", "lockstep-after.41", "lockstep-after..a", "lockstep-after.4x.a",
+                          "lockstep-after.-1.a", "lockstep-after.99999999999999999999.a"})
+    EXPECT_EQ(index_before_key(key), std::nullopt) << key;
 }
 
 TEST_F(KeyedAnswersTest, a_long_answer_is_not_kept_but_what_it_did_is_not_done_again) {

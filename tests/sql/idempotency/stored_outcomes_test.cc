@@ -51,5 +51,30 @@ TEST(StoredOutcomes, a_response_is_not_taken_for_outcomes) {
   EXPECT_FALSE(are_outcomes(bytes));
 }
 
+TEST(StoredOutcomes, the_state_of_the_stream_is_kept_beside_the_response) {
+  StreamState state{.foreign_keys = false,
+                    .pragmas = {{"defer_foreign_keys", "1"}, {"recursive_triggers", "on"}},
+                    .counters = {-7, 2},
+                    .total_changes = 5};
+  const CommandResult stored =
+      decode_answer(encode_answer(with_stream_state(response_to_store("r"), state))).value();
+  EXPECT_EQ(kept(stored), "r");
+  const StreamState found = stream_state_in(stored).value();
+  state.pragmas.erase("defer_foreign_keys");
+  EXPECT_EQ(found.pragmas, state.pragmas);
+  EXPECT_EQ(found.foreign_keys, std::optional(false));
+  EXPECT_EQ(found.counters.last_insert_id, -7);
+  EXPECT_EQ(found.counters.rows_affected, 2);
+  EXPECT_EQ(found.total_changes, 5);
+}
+
+TEST(StoredOutcomes, no_state_is_kept_with_temp_objects_or_beyond_the_limit) {
+  EXPECT_FALSE(stream_state_in(response_to_store("r")));
+  EXPECT_FALSE(
+      stream_state_in(with_stream_state(response_to_store("r"), {.has_connection = true})));
+  const std::string nearly_too_long((1U << 20U) - 64, 'r');
+  EXPECT_FALSE(stream_state_in(with_stream_state(response_to_store(nearly_too_long), {})));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

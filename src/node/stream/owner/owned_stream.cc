@@ -541,7 +541,9 @@ void OwnedStream::apply_known(StepReply reply) {
   record_.reset();
   request_->end = std::unexpected(why);
   if (reply.response) {
-    request_->end = std::move(reply.response);
+    request_->end = StoredResponse{
+        .bytes = std::move(*reply.response),
+        .state = reply.is_recorded ? std::optional(std::move(reply.state)) : std::nullopt};
     why = {ErrorKind::repeated, "the request was carried out before"};
   }
   close(why);

@@ -41,6 +41,7 @@ class OwnedStream {
   [[nodiscard]] const sql::StreamState& state() const { return state_; }
   [[nodiscard]] bool has_run_ahead() const { return !ahead_.empty(); }
   [[nodiscard]] bool has_stored_outcomes() const { return request_->has_stored_outcomes; }
+  [[nodiscard]] bool has_unsealed_commit() const { return request_->has_unsealed_commit; }
   [[nodiscard]] bool has_used_writer() const { return request_->has_used_writer || has_written(); }
   void begin_request(StreamRequest request);
   // `kind` is `statements` or `describe`.

@@ -14,6 +14,7 @@
 #include "node/stream/step_link.h"
 #include "node/stream/step_server.h"
 #include "node/write/forwarder.h"
+#include "sql/idempotency/dated_key.h"
 
 namespace lockstep::node {
 namespace {
@@ -135,6 +136,10 @@ bool Streams::has_stored_outcomes(StreamId id) const {
   return stream(id).has_stored_outcomes();
 }
 
+bool Streams::has_unsealed_commit(StreamId id) const {
+  return stream(id).has_unsealed_commit();
+}
+
 bool Streams::has_run_ahead(StreamId id) const {
   return stream(id).has_run_ahead();
 }
@@ -197,7 +202,7 @@ void Streams::find_key(StreamRequest request, std::optional<StreamId> fenced, Re
     close(id, "the key was looked up");
     // Whatever has interrupted the lookup says nothing about the first request.
     if (!end && end.error().kind != Kind::key_taken && end.error().kind != Kind::sql &&
-        end.error().kind != Kind::repeated)
+        end.error().kind != Kind::repeated && end.error().text != sql::kKeyExpiredError)
       end = std::unexpected(StreamError{
           Kind::busy, "the leader could not look up the Idempotency-Key; send the request again"});
     done(std::move(end));
