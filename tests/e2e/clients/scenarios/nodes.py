@@ -32,7 +32,7 @@ class Nodes:
         self._frozen: list[Node] = []
         self._settings: list[str] = []
         self._rivals: list[threading.Thread] = []
-        self._has_flags = self.has_used_stranger = False
+        self._has_flags = self._has_used_stranger = False
         self._is_over = threading.Event()
 
     def close(self) -> None:
@@ -44,7 +44,7 @@ class Nodes:
         self._is_over.set()
         if self._has_flags or after_failure:
             self.cluster.kill()
-        self._has_flags = self.has_used_stranger = False
+        self._has_flags = self._has_used_stranger = False
         self._is_over = threading.Event()
         self.heal()
         while self._settings:
@@ -60,14 +60,13 @@ class Nodes:
         """Returns the only node of another cluster with the same schema."""
         if not self._stranger.is_running():
             self._stranger.start().ready()
-        if not self.has_used_stranger:
-            self.has_used_stranger = True
+        if not self._has_used_stranger:
+            self._has_used_stranger = True
             wait_until(lambda: load_schema(self._stranger, self._schema), "the schema")
         return self._stranger
 
     def _find(self, role: str) -> Node:
-        leader = self.cluster.leader()
-        return self.cluster[{"leader": leader, "follower": leader % 3 + 1, "node": 1}[role]]
+        return self.cluster[{"leader": self.cluster.leader(), "node": 1}[role]]
 
     def kill(self, role: str) -> None:
         (self.cluster if role == "all" else self._find(role)).kill()

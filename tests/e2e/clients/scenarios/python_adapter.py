@@ -7,11 +7,13 @@ import sys
 from typing import Any
 
 import lockstep
+from lockstep._cluster import _make_cluster
 
 logging.disable()
 
 
 def connect_options(options: dict[str, Any]) -> dict[str, Any]:
+    _make_cluster.cache_clear()  # The process must forget the nodes of earlier scenarios.
     return {"hosts": options["addresses"], "timeout": options["timeout"],
             "node_timeout": options["node_timeout"],
             "isolation_level": "" if options["implicit_begin"] else None}
