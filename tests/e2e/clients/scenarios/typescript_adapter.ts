@@ -18,6 +18,12 @@ let client: Client;
 let tx: Stream | undefined;
 let call = new AbortController();
 
+// The fetch of Debian 12's Node.js 18 holds its AbortController only weakly, and so cannot close its connection after a
+// garbage collection. Strong references keep the cancellation scenarios from depending on when one happens.
+Object.assign(globalThis, {
+  WeakRef: function (target: object) { return { deref: () => target }; },
+});
+
 function fail(error: { code: string; message: string }): never {
   throw Object.assign(new Error(error.message), { code: error.code });
 }
