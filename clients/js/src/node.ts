@@ -64,6 +64,18 @@ export async function readText(response: Response, signal: AbortSignal): Promise
   return text;
 }
 
+/** That `fetch` can ignore its signal before the headers arrive too. A late response is then discarded. */
+function untilAborted(response: Promise<Response>, signal: AbortSignal): Promise<Response> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => {
+      reject(signal.reason);
+      response.then(({ body }) => body?.cancel()).catch(() => undefined);
+    };
+    signal.addEventListener("abort", abort);
+    void response.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
+  });
+}
+
 export interface Outgoing {
   path: string;
   headers?: Record<string, string>;
@@ -84,7 +96,7 @@ export class Node {
   /** Resolves once the headers have arrived. */
   open({ path, headers, body, signal }: Outgoing): Promise<Response> {
     const { authorization, fetch: send } = this.settings;
-    return send(this.url + path, {
+    const response = send(this.url + path, {
       method: body === undefined ? "GET" : "POST",
       headers: {
         "x-lockstep-options": "identity, index, resume",
@@ -96,6 +108,7 @@ export class Node {
       redirect: "manual",
       signal,
     });
+    return signal ? untilAborted(response, signal) : response;
   }
 
   /** Returns the whole response. Throws a NetworkError, or the reason of the request's signal. */

@@ -45,12 +45,14 @@ export class Transport {
 
   async fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
     const isRequest = typeof input === "object" && "text" in input;
-    const { status, body } = await this.receive(isRequest && !init ? input : new Request(input, init));
+    const request = isRequest && !init ? input : new Request(input, init);
+    // After a garbage collection, a Request of Node.js 18 no longer follows the signal that it was given.
+    const { status, body } = await this.receive(request, init?.signal ?? request.signal);
     // libSQL's client reads an error's code only with exactly this type.
     return new Response(body, { status, headers: { "content-type": "application/json" } });
   }
 
-  private async receive(request: Request): Promise<Answer> {
+  private async receive(request: Request, signal: AbortSignal): Promise<Answer> {
     const path = new URL(request.url).pathname;
     if (request.method !== "POST" || !PATHS.includes(path)) {
       return refusal(404, "INVALID_REQUEST", `this fetch serves only POST ${PATHS.join(" and ")}, not ` +
@@ -77,7 +79,7 @@ export class Transport {
     this.hasChangedRows ||= plan.changesRows;
     const call = new Call(this.services, {
       path, text: plan.isRewritten || stream.isReplaced ? toJson(plan.body) : text, plan, route: stream,
-      signal: request.signal,
+      signal,
     });
     const answer = this.run(call, plan);
     if (plan.onlySetsPragmas && !body.baton) {

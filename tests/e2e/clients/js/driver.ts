@@ -89,6 +89,13 @@ const commands = {
     setTimeout(() => feedControl.abort(new Error("enough")), 100);
     return feed.next();
   },
+  abortRequest(body: string) {
+    const control = new AbortController();
+    for (const delayMs of [200, 250]) setTimeout(() => gc(), delayMs);
+    setTimeout(() => control.abort(new Error("enough")), 300);
+    return Promise.race([cluster.fetch(`${cluster.url}/v2/pipeline`, { method: "POST", body, signal: control.signal }),
+      new Promise((resolve) => setTimeout(resolve, 20_000))]);
+  },
   warnings: () => warnings.splice(0),
   reads: () => reads.splice(0),
   givePositions(...given: (string | null)[]) { positions = given; },
