@@ -11,6 +11,7 @@
 #include "sim/clients/answer.h"
 #include "sim/clients/workload.h"
 #include "sim/world/changes.h"
+#include "sql/fingerprint.h"
 
 namespace lockstep::sim {
 namespace {
@@ -55,6 +56,19 @@ constexpr auto kChangeStatements = std::to_array<std::string_view>({
     "UPDATE ca SET b = randomblob({1} * 20), r = {0} * -1048576.25 WHERE u = {0}",
     "UPDATE ca SET b = char(10, 34, 92, 228, 128512), r = NULL WHERE u = {1}",
 });
+
+// With SQLite 3.46, a real node refuses to capture values, because those of generated columns and
+// of added columns with a default are wrong. The simulator then uses neither kind of column.
+std::string for_this_sqlite(std::string body) {
+  if (sql::sqlite_build().version_number >= 3'047'000) return body;
+  const auto replace_all = [&body](std::string_view text, std::string_view with) {
+    for (std::size_t at = body.find(text); at != std::string::npos; at = body.find(text))
+      body.replace(at, text.size(), with);
+  };
+  replace_all("twice AS (v * 2)", "twice");
+  replace_all("added DEFAULT ", "added TYPE");  // The number becomes a part of the type's name.
+  return body;
+}
 
 api::Request feed_request_after(std::uint64_t since, std::int64_t timestamp) {
   return {.method = "GET",
@@ -139,7 +153,7 @@ void ChangeClient::write() {
       {.method = "POST",
        .target = form == 1 ? "/db/execute?timeout=2s&transaction" : "/db/execute?timeout=2s",
        .headers = {{"content-type", "application/json"}},
-       .body = form == 0 ? kChangeTables : body},
+       .body = for_this_sqlite(form == 0 ? kChangeTables : body)},
       kChangeTimeout, [this](const Exchange&) { later(&ChangeClient::write); });
 }
 
