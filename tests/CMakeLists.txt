@@ -60,6 +60,8 @@ lockstep_tests(migration lockstep_migration_sim lockstep_sim lockstep_sqlite3)
 lockstep_tests(sim lockstep_sim lockstep_sqlite3)
 lockstep_tests(app lockstep_sim_app)
 lockstep_tests(check lockstep_check)
+# Its private names clash with those of the other support code.
+set_source_files_properties(check/random_lists.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 lockstep_tests(tls lockstep_tls)
 lockstep_tests(client lockstep_client)
 lockstep_tests(shell lockstep_shell)
