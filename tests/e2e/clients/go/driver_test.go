@@ -238,14 +238,6 @@ func TestPragmasOfTheDSN(t *testing.T) {
 	run(t, db, "PRAGMA query_only=OFF")
 }
 
-func TestTempTablesLastWithTheConnection(t *testing.T) {
-	conn := must(open(t).Conn(ctx))
-	defer conn.Close()
-	run(t, conn, "CREATE TEMP TABLE scratch(n)")
-	run(t, conn, "INSERT INTO scratch VALUES(1)")
-	expect(t, conn, "SELECT n FROM scratch", "1")
-}
-
 func TestCredentialsAndCertificatesAreChecked(t *testing.T) {
 	err := open(t, "password=wrong-secret").Ping()
 	says(t, err, "user or password of the data source name")

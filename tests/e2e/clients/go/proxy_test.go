@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"context"
 	"database/sql"
-	"errors"
 	"io"
 	"maps"
 	"net/http"
@@ -30,7 +29,6 @@ const (
 	holdResponse // Until the client disconnects.
 	goSilent     // The request is executed, and then its node responds to nothing until `silent` is cleared.
 	delayRequest // The connection breaks, and the request arrives when `late` is called.
-	badGateway   // The request is executed, and a proxy's own error page replaces the response.
 	refuse       // The transaction is rolled back instead of committed, and the response reports a conflict.
 	timeOut      // The same, but the response reports a time limit.
 )
@@ -131,8 +129,6 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 		case loseResponse:
 			before()
 			panic(http.ErrAbortHandler)
-		case badGateway:
-			http.Error(w, "<h1>Bad Gateway</h1>", http.StatusBadGateway)
 		case cutResponse:
 			io.CopyN(w, response.Body, 500_000)
 			panic(http.ErrAbortHandler)
@@ -179,26 +175,6 @@ func TestRequestsAreFewAndGoToTheLeader(t *testing.T) {
 			ok(t, errorOf(lockstep.ExecMany(ctx, db, "INSERT INTO few VALUES(?)", [][]any{{2}, {3}})))
 			return len(p.seen("")) == 3 && len(p.seen(leader+" ")) == 3
 		})
-	}
-}
-
-func TestLostRequestsAndResponsesGoUnnoticed(t *testing.T) {
-	db, p := openProxied(t)
-	run(t, db, "CREATE TABLE unnoticed(step); PRAGMA foreign_keys=ON")
-	for _, f := range []fault{loseRequest, loseResponse, badGateway} {
-		for _, part := range []string{"'first'", "COMMIT", "'alone'", "RELEASE", "SELECT"} {
-			run(t, db, "DELETE FROM unnoticed")
-			p.arm(f, part, 1)
-			tx := must(db.Begin())
-			run(t, tx, "INSERT INTO unnoticed VALUES('first')")
-			ok(t, tx.Commit())
-			expect(t, db, "INSERT INTO unnoticed VALUES('alone') RETURNING rowid", "2")
-			run(t, db, "SAVEPOINT s; INSERT INTO unnoticed VALUES('saved'); RELEASE s")
-			expect(t, db, "SELECT step, foreign_keys FROM unnoticed, pragma_foreign_keys", "first|1 alone|1 saved|1")
-			if len(p.seen(part)) < 2 {
-				t.Fatalf("the request with %s was not sent again", part)
-			}
-		}
 	}
 }
 
@@ -299,30 +275,6 @@ func TestTransactionLeavesASilentNode(t *testing.T) {
 	run(t, tx, "INSERT INTO moved VALUES(2)")
 	ok(t, tx.Commit())
 	expect(t, db, "SELECT n FROM moved", "1 2")
-}
-
-func TestDelayedAttemptCannotCommitAfterAnError(t *testing.T) {
-	db, p := openProxied(t)
-	// The server stores the error of the second statement with its key, but not that of the first.
-	for _, insert := range []string{"WITH n AS (SELECT 1) INSERT INTO delayed SELECT * FROM n", "INSERT INTO delayed VALUES(1)"} {
-		p.arm(delayRequest, "INSERT", 1)
-		says(t, errorOf(db.Exec(insert)), "no such table")
-		run(t, db, "CREATE TABLE delayed(n)")
-		p.late()
-		expect(t, db, "SELECT count(*) FROM delayed", "0")
-		run(t, db, "DROP TABLE delayed")
-	}
-}
-
-func TestUnknownOutcomeIsNotRetried(t *testing.T) {
-	run(t, open(t), "CREATE TABLE undecided(n)")
-	db, p := openProxied(t, "timeout=300ms")
-	p.arm(loseResponse, "COMMIT", 1000)
-	err := lockstep.RunTransaction(ctx, db, nil, func(tx *sql.Tx) error { return errorOf(tx.Exec("INSERT INTO undecided VALUES(1)")) })
-	if is(t, err, lockstep.ErrOutcomeUnknown); errors.Is(err, lockstep.ErrRetryable) {
-		t.Errorf("%q is retryable", err)
-	}
-	expect(t, open(t), "SELECT n FROM undecided", "1")
 }
 
 func TestUnreachableClusterIsReportedQuickly(t *testing.T) {

@@ -37,7 +37,7 @@ def build(client: str, folder: Path) -> list[str | Path]:
         (folder / "package.json").write_text(json.dumps(PACKAGE))
         subprocess.run(["tsc", "--project", folder], check=True)
         node = subprocess.check_output([ROOT / "ci/lib/debian_node"], text=True).strip()
-        return [node, "--no-warnings", folder / "scenarios/typescript_adapter.js"]
+        return [node, "--no-warnings", "--expose-gc", folder / "scenarios/typescript_adapter.js"]
     return ["env", f"PYTHONPATH={ROOT / 'clients/python'}", sys.executable, "-B",
             HERE / f"{client}_adapter.py"]
 

@@ -19,8 +19,8 @@ def draw_actions(pools: Json, dice: random.Random) -> Iterator[str]:
     numbers = iter(range(FIRST_NUMBER, 2 * FIRST_NUMBER))
 
     def draw(pool: str) -> str:
-        text = re.sub(r"\$statement", lambda _: dice.choice(pools["statements"]),
-                      dice.choice(pools[pool]))
+        text = re.sub(r"\$statement", lambda _: str(dice.choice(pools["statements"])),
+                      str(dice.choice(pools[pool])))
         return re.sub(r"\$number", lambda _: str(next(numbers)), text)
 
     for _ in range(pools["length"]):

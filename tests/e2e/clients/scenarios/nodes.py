@@ -69,7 +69,8 @@ class Nodes:
         return self.cluster[{"leader": self.cluster.leader(), "node": 1}[role]]
 
     def kill(self, role: str) -> None:
-        (self.cluster if role == "all" else self._find(role)).kill()
+        for node in list(self.cluster) if role == "all" else [self._find(role)]:
+            node.kill()
 
     def stop(self, role: str) -> None:
         self._find(role).stop()

@@ -102,8 +102,14 @@ function describe(error: unknown): object {
   return { kind, code, message: (error as Error).message };
 }
 
+/** A Request of Node.js 18 stops following its signal once it has been collected, which the client must survive. */
+function cancel(): void {
+  gc();
+  setTimeout(() => call.abort());
+}
+
 async function serve(): Promise<void> {
-  (process as unknown as { on(name: string, handler: () => void): void }).on("SIGINT", () => call.abort());
+  (process as unknown as { on(name: string, handler: () => void): void }).on("SIGINT", cancel);
   for await (const line of createInterface({ input: process.stdin })) {
     const [name, argument] = JSON.parse(line);
     const command = commands[name as keyof typeof commands] as (given: unknown) => unknown;
