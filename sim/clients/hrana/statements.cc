@@ -41,11 +41,11 @@ Drafts SqlGenerator::schema() {
   Drafts all;
   for (const char* table :
        {"hr_accounts(id INTEGER PRIMARY KEY, balance INT NOT NULL CHECK(balance >= 0), op INT)",
-        "hr_bookings(id INTEGER PRIMARY KEY AUTOINCREMENT, seat INT NOT NULL, op INT) STRICT",
+        "hr_bookings(id INTEGER PRIMARY KEY AUTOINCREMENT, seat INT NOT NULL, op INT)",
         "hr_items(id INTEGER PRIMARY KEY, code TEXT NOT NULL UNIQUE, value, op INT)",
         ("hr_lines(id INTEGER PRIMARY KEY, item INT REFERENCES hr_items ON DELETE CASCADE, "
          "account INT REFERENCES hr_accounts DEFERRABLE INITIALLY DEFERRED, op INT)"),
-        "hr_tags(name TEXT PRIMARY KEY, uses Integer, op INT) WITHOUT ROWID",
+        "hr_tags(name TEXT PRIMARY KEY, uses Integer, op INT) STRICT, WITHOUT ROWID",
         "hr_claims(id INTEGER PRIMARY KEY, name INT UNIQUE, op INT)",
         "hr_events(id INTEGER PRIMARY KEY, what, at DATETIME, op INT)"})
     all.push_back(ddl("CREATE TABLE", std::string("IF NOT EXISTS ") + table));
@@ -290,9 +290,9 @@ Drafts SqlGenerator::write() {
     case 7:
       return {writing("INSERT INTO hr_extra(op) VALUES(?)", {tag()})};
     case 8:
-      // This fails. SQLite keeps its first row inside a transaction, and not outside.
-      return {
-          writing("INSERT OR IGNORE INTO hr_bookings(seat, op) VALUES(1, ?), ('two', 0)", {tag()})};
+      // This fails at its second row. SQLite keeps the first one only inside a transaction.
+      return {writing("INSERT OR IGNORE INTO hr_tags VALUES(?, 1, ?), ('z', 'two', 0)",
+                      {code + std::to_string(account), tag()})};
     default:
       return {write_item()};
   }
