@@ -7,6 +7,7 @@ keeps its snapshot.
 import collections
 import datetime
 import sqlite3
+import sys
 
 SCHEMA = """
     CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE, n NOT NULL DEFAULT 1 CHECK (n > 0));
@@ -113,7 +114,8 @@ READS = [
 QUERIES = [
     'run({c}, "SELECT ?, ?", ({v}, {k}))',
     'run({c}, "SELECT ?2, ?1, ?", [{k}, {v}, {k}])',
-    'run({c}, "SELECT $2, $1", [{k}, {v}])',
+    # From Python 3.14 on, sqlite3 refuses a sequence for named placeholders. Ours still takes one.
+    *(['run({c}, "SELECT $2, $1", [{k}, {v}])'] if sys.version_info < (3, 14) else []),
     'run({c}, "SELECT $2, ?2, $1", collections.defaultdict(int, [("1", {v}), ("2", {k})]))',
     'run({c}, "SELECT :b, @a, $b, \':c\' /* :d */", dict(a={v}, b={k}, unused=object()))',
     'run({c}, "SELECT :a, :missing", dict(a=1))', 'run({c}, "SELECT ?", dict(a=1))',
