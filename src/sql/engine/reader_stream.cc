@@ -19,6 +19,11 @@ namespace {
 constexpr int kSnapshotCachePages = 128;
 constexpr char kReadSchema[] = "SELECT count(*) FROM sqlite_schema";
 
+// SQLite ignores this PRAGMA while any statement is active, as the anchor of a snapshot always is.
+bool replaces_like(std::string_view sql) {
+  return begins_with_word(sql, "pragma") && to_lower(sql).contains("case_sensitive_like");
+}
+
 }  // namespace
 
 struct ReadSnapshot::Parts {
@@ -140,6 +145,12 @@ Status ConnectionReader::enter_stream(const wire::Command& command, StreamRead& 
 Result<CommandResult> ConnectionReader::read_for_stream(const wire::Command& command,
                                                         const Asker& asker, StatementCache& cache) {
   StreamRead& read = *asker.stream_read;
+  if (read.snapshot != nullptr && !read.only_describes &&
+      replaces_like(command.statements.front().sql)) {
+    read.outcome.emplace();
+    read.needs_writer = true;
+    return CommandResult{};
+  }
   if (Status entered = enter_stream(command, read); !entered)
     return unless_fatal(std::move(entered).error());
   const CountersKept counters(connection_->handle());
