@@ -5,6 +5,7 @@ import contextlib
 import json
 import operator
 import ssl
+import sys
 import threading
 import time
 from collections.abc import Callable, Iterable
@@ -352,9 +353,15 @@ class Connection:
                 self._is_closed = True
                 self._stream.rollback(closes=True)
 
-    def __del__(self) -> None:
-        if not self._is_closed:
-            self._stream.rollback(closes=True)
+    def __del__(self, _is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+        try:
+            if not self._is_closed:
+                self._stream.rollback(closes=True)
+        except Exception:
+            # At exit, the modules that a request needs may be gone. The node then ends the stream
+            # after its idle timeout.
+            if not _is_finalizing():
+                raise
 
     def __enter__(self: ConnectionT) -> ConnectionT:
         self._check()
