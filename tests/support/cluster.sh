@@ -25,7 +25,7 @@ use_tls() {
 
 # README's command lines in the order of its example: `grep` chooses which.
 readme_lines() {
-  sed -n '/<!-- the example, run by ci\/e2e\/cluster_test -->/,/^```$/p' README.md | grep "^$1"
+  sed -n '/<!-- the example, run by tests\/e2e\/cluster\/cluster_test -->/,/^```$/p' README.md | grep "^$1"
 }
 
 # The line with this run's ports for README's.

@@ -1,4 +1,4 @@
-// A SQLite extension for ci/e2e/extensions_test, with habits that real extensions have:
+// A SQLite extension for tests/e2e/settings/extensions_test, with habits that real extensions have:
 //   scratch(BYTES)        allocates, and crashes if that fails
 //   declare(NAME, EXPR)   stores a function without arguments in the table `declared`
 //   run(SQL)              runs the statements on the calling connection

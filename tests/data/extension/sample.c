@@ -1,4 +1,4 @@
-// A SQLite extension for ci/e2e/extensions_test, with one of each thing that an extension can add:
+// A SQLite extension for tests/e2e/settings/extensions_test, with one of each thing that an extension can add:
 //   rot13(TEXT)    a deterministic function
 //   entropy()      16 bytes from the kernel, which differ on every call and every node
 //   BY_LENGTH      a collation: shorter texts first
