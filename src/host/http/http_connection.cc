@@ -10,6 +10,7 @@
 #include <algorithm>
 
 #include "host/os/address.h"
+#include "host/os/hardware.h"
 #include "host/runtime/loop.h"
 
 namespace lockstep::host {
@@ -50,12 +51,17 @@ std::uint64_t HttpConnection::untaken() {
              : 0;
 }
 
-Duration HttpConnection::age_of_input() {
+// A system call for every write would cost a tenth of the write rate, so a busy connection makes
+// one only once in each `age`.
+bool HttpConnection::is_input_older_than(Duration age) {
+  const TimePoint now = boot_time();
+  if (now - input_at <= age) return false;
   tcp_info info{};
   socklen_t size = sizeof info;
   if (::getsockopt(stream.socket().native_handle(), IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
-    return Duration::zero();
-  return milliseconds(info.tcpi_last_data_recv);
+    return false;
+  input_at = now - milliseconds(info.tcpi_last_data_recv);
+  return now - input_at > age;
 }
 
 bool HttpConnection::is_closed_by_client() {

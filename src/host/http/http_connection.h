@@ -32,8 +32,8 @@ struct HttpConnection {
   [[nodiscard]] std::array<boost::asio::const_buffer, 2> unsent() const;
   // What the kernel has and the client's has not.
   [[nodiscard]] std::uint64_t untaken();
-  // How long ago the kernel received the last byte. Zero if the socket is not TCP.
-  [[nodiscard]] Duration age_of_input();
+  // Whether the kernel received the last byte more than `age` ago. False if the socket is not TCP.
+  [[nodiscard]] bool is_input_older_than(Duration age);
   // Whether the client has closed the connection, or its own half of it.
   [[nodiscard]] bool is_closed_by_client();
   // "host:port", made once.
@@ -52,6 +52,7 @@ struct HttpConnection {
   api::JsonWeight weight;  // of its request
   ResponseBytes out;
   std::size_t sent = 0;  // of `out`
+  TimePoint input_at;    // The kernel received the last byte at this time or later.
 };
 
 }  // namespace lockstep::host

@@ -243,8 +243,8 @@ void HttpSession::parse() {
   // SQLite needs about half of the body again to execute it.
   if (!reserve(request_memory_, bytes + body_bytes / 2)) return refuse_for_room();
   if (begins)
-    was_read_late_ =
-        may_change_cluster(parser.request()) && connection_->age_of_input() > kUnreadWriteAgeMax;
+    was_read_late_ = may_change_cluster(parser.request()) &&
+                     connection_->is_input_older_than(kUnreadWriteAgeMax);
   if (was_read_late_ && state != HttpParser::State::header &&
       may_change_cluster(parser.request()) && connection_->is_closed_by_client())
     return refuse(503, "dropped a write that had lain unread for over 1 s on a closed connection");
