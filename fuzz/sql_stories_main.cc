@@ -1,6 +1,7 @@
 // sql_stories: many stories of sql_story.h, drawn from seeds, without a fuzzer and its sanitizers,
 // and so some ten times as fast. The hash it ends with is the same on every machine;
-// tests/e2e/sim/sql_stories compares what processors with and without newer instructions make of it.
+// tests/e2e/sim/sql_stories compares what processors with and without newer instructions make of
+// it.
 #include <charconv>
 #include <cinttypes>
 #include <cstdio>

@@ -1,6 +1,6 @@
 // lockstep-opinions SEED COUNT [BUG]: random histories of all models, legal ones and others, each
-// with the verdict of our checkers, for jepsen/porcupine to contradict (tests/e2e/sim/second_opinion).
-// With a bug in a checker it has to.
+// with the verdict of our checkers, for jepsen/porcupine to contradict
+// (tests/e2e/sim/second_opinion). With a bug in a checker it has to.
 #include <array>
 #include <cstdlib>
 #include <optional>

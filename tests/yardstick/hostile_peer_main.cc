@@ -1,5 +1,6 @@
 // lockstep-hostile-peer: what somebody can do to a node who reaches its Raft port, and may have
-// read the cluster's id off the wire. tests/e2e/security/hostile_peer_test looks whether anybody notices.
+// read the cluster's id off the wire. tests/e2e/security/hostile_peer_test looks whether anybody
+// notices.
 #include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>

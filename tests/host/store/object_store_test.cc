@@ -1,4 +1,5 @@
-// Listing, removal and part boundaries. tests/e2e/backup tests uploads and downloads with real nodes.
+// Listing, removal and part boundaries. tests/e2e/backup tests uploads and downloads with real
+// nodes.
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 #include <openssl/evp.h>
