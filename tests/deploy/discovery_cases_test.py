@@ -372,7 +372,7 @@ class ConsulStandIn(Case):
 def isolate():
     """Brings up the private loopback interface and points the resolver at it."""
     if [name for _, name in socket.if_nameindex() if name.startswith(("eth", "en", "wl"))]:
-        sys.exit("discovery_cases_test.py changes mounts; run it through tests/deploy/discovery_test")
+        sys.exit("this script changes mounts; run it through tests/deploy/discovery_test")
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
     files = {
         "/etc/resolv.conf": "nameserver 127.0.0.1\nsearch test\n",

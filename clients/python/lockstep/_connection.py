@@ -353,14 +353,16 @@ class Connection:
                 self._is_closed = True
                 self._stream.rollback(closes=True)
 
-    def __del__(self, _is_finalizing: Callable[[], bool] = sys.is_finalizing) -> None:
+    _is_finalizing = staticmethod(sys.is_finalizing)  # It outlasts the globals of this module.
+
+    def __del__(self) -> None:
         try:
             if not self._is_closed:
                 self._stream.rollback(closes=True)
         except Exception:
             # At exit, the modules that a request needs may be gone. The node then ends the stream
             # after its idle timeout.
-            if not _is_finalizing():
+            if not self._is_finalizing():
                 raise
 
     def __enter__(self: ConnectionT) -> ConnectionT:
