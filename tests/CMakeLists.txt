@@ -55,6 +55,9 @@ lockstep_tests(wire lockstep_wire_sim)
 lockstep_tests(storage lockstep_storage_sim lockstep_sim)
 lockstep_tests(sql lockstep_sql_sim lockstep_sim lockstep_sqlite3 ${ZSTD})
 lockstep_tests(api lockstep_api_sim)
+# The fakes of Node and Streams replace the real classes, which share their batches with code that the API needs. The
+# linker takes the first definition, and it reads the fakes before the libraries.
+target_link_options(test_api PRIVATE LINKER:--allow-multiple-definition)
 lockstep_tests(node lockstep_sim)
 lockstep_tests(migration lockstep_migration_sim lockstep_sim lockstep_sqlite3)
 lockstep_tests(sim lockstep_sim lockstep_sqlite3)
