@@ -121,13 +121,12 @@ std::string RandomSql::statement() {
 }
 
 std::string RandomSql::dump() {
+  constexpr char kRow[] = "format(' (%s,%s,%s)', quote(id), quote(a), quote(b))";
   std::string text = "SELECT ''";
   for (int i = 0; i < kTables; ++i) {
     const std::string name = "t" + std::to_string(i);
-    text += concatenate({" || ' ", name,
-                         ":' || (SELECT coalesce(group_concat(format(' (%s,%s,%s)', quote(id), "
-                         "quote(a), quote(b)), ''), '') FROM (SELECT * FROM ",
-                         name, " ORDER BY id))"});
+    text += concatenate({" || ' ", name, ":' || (SELECT coalesce(group_concat(", kRow,
+                         ", ''), '') FROM (SELECT * FROM ", name, " ORDER BY id))"});
   }
   return text;
 }
