@@ -142,8 +142,11 @@ class Node:
         return self.process is not None and self.process.poll() is None
 
     def send_signal(self, number: int) -> None:
+        """After SIGSTOP, this waits until every thread has stopped, which kill() does not."""
         assert self.process
         self.process.send_signal(number)
+        if number == signal.SIGSTOP and self.process.returncode is None:
+            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def kill(self) -> None:
         if self.process:
