@@ -58,3 +58,6 @@
 {"replay_loses_counters", "the baton of a stored response has last_insert_rowid() 0"},
 {"failed_script_loses_commits",
  "a script with a key that fails in its second transaction loses the first, and SQLite's error"},
+{"stream_foreign_keys_from_owner",
+ "a stream on a lagging follower ignores stream_foreign_keys, and commits a row without a parent",
+ "tests/node/stream/stream_state_test.cc"},

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "base/instruments.h"
 #include "node/common/settings.h"
@@ -242,6 +243,13 @@ const raft::Membership& Consensus::committed_membership() const {
 std::optional<bool> Consensus::foreign_keys() const {
   const auto settings = settings_of(core_.membership());
   return settings ? std::optional(settings->foreign_keys) : std::nullopt;
+}
+
+std::optional<bool> Consensus::stream_foreign_keys() const {
+  const auto settings = settings_of(core_.membership());
+  if (!settings) return std::nullopt;
+  return settings->foreign_keys ||
+         (settings->stream_foreign_keys && !LOCKSTEP_BUG(stream_foreign_keys_from_owner));
 }
 
 Duration Consensus::disk_waits() const {

@@ -137,6 +137,8 @@ class Consensus {
   // Whether the cluster enforces foreign keys (node/common/settings.h); nullopt: it has not settled
   // yet.
   [[nodiscard]] std::optional<bool> foreign_keys() const;
+  // The same for a stream that has no value of its own.
+  [[nodiscard]] std::optional<bool> stream_foreign_keys() const;
   // The newest cluster version that this node knows to be committed. Only its formats, or older
   // ones, may be sent and written. After a restart it may be lower for a while.
   [[nodiscard]] wire::ClusterVersion cluster_version() const;

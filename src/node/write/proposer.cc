@@ -127,7 +127,7 @@ void Proposer::advance_stamp() {
 
 wire::Stamp Proposer::next_stamp() {
   advance_stamp();
-  return {last_stamp_, seeds_.next(), consensus_.foreign_keys(), held_room_};
+  return {last_stamp_, seeds_.next(), consensus_.stream_foreign_keys(), held_room_};
 }
 
 void Proposer::order_read(AnswerFn done) {
@@ -239,6 +239,7 @@ void Proposer::start_batch() {
   advance_stamp();
   const std::optional<bool> foreign_keys =
       LOCKSTEP_BUG(foreign_keys_always_on) ? true : consensus_.foreign_keys();
+  const std::optional<bool> stream_foreign_keys = consensus_.stream_foreign_keys();
   std::vector<Write> batch;
   batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
   // An owed entry goes first and alone, so that no write meets a stale index.
@@ -248,7 +249,8 @@ void Proposer::start_batch() {
     if (!batch.empty() && (bytes > options_.batch_bytes_max || queue_.front().hold)) break;
     Write& write = batch.emplace_back(std::move(queue_.front()));
     queue_.pop_front();
-    wire::stamp_command(write.command, {last_stamp_, seeds_.next(), foreign_keys, room});
+    wire::stamp_command(write.command, {last_stamp_, seeds_.next(),
+                                        write.stream ? stream_foreign_keys : foreign_keys, room});
     wire::stamp_cluster(write.command, consensus_.identity().cluster());
   }
   sql::GeneratedKeys reserved = listener_.reserved_keys();

@@ -168,5 +168,28 @@ TEST_F(Stream, all_writes_of_a_request_with_a_key_share_its_fate) {
   expect_rows_everywhere(2);
 }
 
+TEST_F(Stream, the_leader_applies_stream_foreign_keys_for_a_follower_that_lags) {
+  begin_streams();
+  ASSERT_EQ(outcome(send(leader_, "CREATE TABLE child(k REFERENCES t)")), "ok");
+  owner_ = (leader_ + 1) % 3;
+  isolate(*owner_);
+  const auto response = world->ask(leader_, {.method = "POST",
+                                             .target = "/settings",
+                                             .headers = {},
+                                             .body = R"({"stream_foreign_keys":true})"});
+  ASSERT_EQ(response.value().status, 200U);
+  const auto id = open();
+  world->network().heal(true);
+  const std::string orphan = "INSERT INTO child VALUES(99)";
+  const std::string refusal = "sql: FOREIGN KEY constraint failed";
+  EXPECT_EQ(run(id, orphan), refusal);
+  EXPECT_EQ(run_all(id, {"BEGIN", orphan, "COMMIT"}), "ok | " + refusal + " | ok");
+  EXPECT_EQ(run(id, "PRAGMA foreign_keys"), "1");
+  EXPECT_EQ(run_all(open(), {"PRAGMA foreign_keys = OFF", orphan}), "ok | ok");
+  EXPECT_EQ(outcome(send(leader_, orphan)), "ok");
+  const BugOn bug(bug_named("stream_foreign_keys_from_owner"));
+  EXPECT_EQ(run(id, orphan), "ok");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -99,6 +99,8 @@ Result<StreamId> Streams::open(Owner owner, sql::StreamState state,
     close(idle->id(),
           "the limit of " + limit + " streams was reached, and it was idle the longest");
   }
+  // The leader applies this setting too, because this node's log may lag. A leader that runs 0.4.0
+  // does not, and relies on the stream's state.
   const auto settings = settings_of(parts_.consensus.core().membership());
   if (!state.foreign_keys && settings && settings->stream_foreign_keys) state.foreign_keys = true;
   const StreamId id = ++last_id_;
