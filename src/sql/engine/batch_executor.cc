@@ -291,20 +291,23 @@ Result<SealedEntry> BatchExecutor::seal(LogIndex at) {
 }
 
 Result<SealedEntry> BatchExecutor::seal_next(LogIndex at) {
-  std::size_t bytes_max = options_.entry_bytes;
-  std::size_t diffs_max = std::min(options_.entry_pages, wire::kEntryDiffsMax);
+  // This bounds the time to seal and to apply an entry even if it has few diffs.
+  static constexpr Tunable<std::size_t> kPagesReadPerEntry{"entry_pages_read", 8192};
+  Sealer::Limits limits{.bytes = options_.entry_bytes,
+                        .diffs = std::min(options_.entry_pages, wire::kEntryDiffsMax),
+                        .pages_read = kPagesReadPerEntry()};
   const bool stores_index = !batch_.key_rows.empty() || batch_.change_row;
   if (!sealer_) {
     // All pages are in the log, but keys or changes among them name another index than this one.
     CHECK(stores_index && has_sealed_);
     TRY(session_->move_keys(batch_, at));
     sealer_.emplace(overlay_, digest_);
-    bytes_max = SIZE_MAX;
-    diffs_max = wire::kEntryDiffsMax;
+    // A correction that took two entries would name the wrong index again.
+    limits = {};
   }
   wire::PageEntryWriter entry;
   const PageDigest before = digest_;
-  TRY(sealer_->fill(entry, bytes_max, diffs_max));
+  TRY(sealer_->fill(entry, limits));
   digest_ = sealer_->digest();
   if (sealer_->is_finished()) {
     sealer_.reset();

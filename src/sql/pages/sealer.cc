@@ -1,25 +1,18 @@
 #include "sql/pages/sealer.h"
 
 #include "base/check.h"
-#include "base/instruments.h"
 
 namespace lockstep::sql {
-namespace {
-
-// Bounds the time to seal and to apply an entry even if it has few diffs.
-constexpr Tunable<std::uint32_t> kPagesReadPerEntry{"entry_pages_read", 8192};
-
-}  // namespace
 
 std::optional<std::uint32_t> Sealer::next() const {
   if (!seals_all_) return overlay_.next_changed(done_);
   return done_ < overlay_.pages() ? std::optional(done_ + 1) : std::nullopt;
 }
 
-Status Sealer::fill(wire::PageEntryWriter& entry, std::size_t bytes_max, std::size_t diffs_max) {
-  std::uint32_t reads = 0;
+Status Sealer::fill(wire::PageEntryWriter& entry, const Limits& limits) {
+  std::size_t reads = 0;
   for (Page page; digest_.pages > overlay_.pages(); --digest_.pages) {
-    if (++reads > kPagesReadPerEntry()) return {};
+    if (++reads > limits.pages_read) return {};
     if (digest_.pages == kLockPage) continue;
     TRY(overlay_.read_old_page(digest_.pages, page));
     digest_.hash -= page_hash(digest_.pages, page);
@@ -28,7 +21,8 @@ Status Sealer::fill(wire::PageEntryWriter& entry, std::size_t bytes_max, std::si
     done_ = *number;
     if (done_ == kLockPage) continue;
     TRY(seal_page(done_, entry));
-    if (++reads >= kPagesReadPerEntry() || entry.bytes() >= bytes_max || entry.diffs() >= diffs_max)
+    if (++reads >= limits.pages_read || entry.bytes() >= limits.bytes ||
+        entry.diffs() >= limits.diffs)
       break;
   }
   return {};

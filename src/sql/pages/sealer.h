@@ -16,9 +16,16 @@ class Sealer {
   Sealer(Overlay& overlay, PageDigest before)
       : overlay_(overlay), digest_(before), seals_all_(before.pages == 0) {}
 
-  // Adds diffs to `entry` until it has `bytes_max` bytes or `diffs_max` diffs. Each diff is checked
-  // by applying it. Failures are the overlay's.
-  Status fill(wire::PageEntryWriter& entry, std::size_t bytes_max, std::size_t diffs_max);
+  // The limits of one entry. By default, only the format limits it.
+  struct Limits {
+    std::size_t bytes = SIZE_MAX;
+    std::size_t diffs = wire::kEntryDiffsMax;
+    std::size_t pages_read = SIZE_MAX;
+  };
+
+  // Adds diffs to `entry` until it reaches a limit. Each diff is checked by applying it. Failures
+  // are the overlay's.
+  Status fill(wire::PageEntryWriter& entry, const Limits& limits);
   [[nodiscard]] bool is_finished() const { return digest_.pages <= overlay_.pages() && !next(); }
   // The database after the entries so far.
   [[nodiscard]] PageDigest digest() const { return digest_; }

@@ -5,6 +5,8 @@
 #include <functional>
 #include <optional>
 
+#include "sim/world/instruments/run_instruments.h"
+#include "sim/world/swarm.h"
 #include "tests/sql/support/pipeline.h"
 #include "tests/sql/support/support.h"
 #include "wire/page_entry.h"
@@ -233,6 +235,20 @@ TEST_F(Executing, keys_move_each_time_another_entry_takes_their_index) {
   pipeline.emplace(*rig.database, Term{1});
   EXPECT_EQ(write(commands[1]).first_done, committing.index);
   EXPECT_EQ(show(write(command({"SELECT 1"}))), "(2,1)");
+}
+
+TEST_F(Executing, one_entry_moves_all_keys_however_few_pages_an_entry_may_read) {
+  sim::Swarm swarm;
+  swarm.tunables["entry_pages_read"] = 1;
+  sim::RunInstruments instruments(swarm);
+  std::vector<std::string> commands(40);
+  std::vector<WriteRequest> requests(commands.size());
+  for (std::size_t i = 0; i < commands.size(); ++i)
+    requests[i].command = commands[i] = insert("a", std::string(200, 'k') + std::to_string(i));
+  LogIndex at = pipeline->next();
+  ASSERT_TRUE(executor().execute(requests, at, {}));
+  for (; !executor().seal(at).value().commits; at = at.next()) ASSERT_LT(at, pipeline->next() + 50);
+  EXPECT_GT(at, pipeline->next() + 2);
 }
 
 }  // namespace THIS_FILE
