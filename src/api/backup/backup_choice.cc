@@ -12,14 +12,13 @@
 #include "api/backup/backup_upload.h"
 #include "base/bugs.h"
 #include "base/instruments.h"
+#include "node/common/lineage.h"
 
 namespace lockstep::api {
 namespace {
 
 // The choice examines the backups whose names lie in the future, and this many before them.
 constexpr Tunable<std::size_t> kEarlierBackupsExamined{"restore_earlier_backups_examined", 16};
-// A listing may lack objects, so the choice takes the union of this many.
-constexpr int kChoiceListings = 2;
 
 std::unexpected<Error> unknown_order(const env::ObjectStore& store, const std::string& first,
                                      const std::string& second) {
@@ -74,7 +73,7 @@ Result<std::string> compare_labels(env::ObjectStore& store, const std::set<std::
 Result<std::string> choose_timestamped(env::ObjectStore& store, const std::string& name,
                                        WallTime now, TransferProgress& progress) {
   std::set<std::string> names;
-  for (int listing = 0; listing < kChoiceListings; ++listing)
+  for (int listing = 0; listing < node::kListingAttempts; ++listing)
     TRY(visit_timestamped(store, name, progress,
                           [&names](std::string_view key) { names.emplace(key); }));
   if (names.empty()) return "";

@@ -11,6 +11,7 @@
 #include "api/backup/backup_rivals.h"
 #include "api/text/gzip.h"
 #include "base/instruments.h"
+#include "node/common/lineage.h"
 #include "node/recovery/archive_restore.h"
 #include "sql/backup/origin.h"
 
@@ -142,10 +143,11 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
 
 Result<bool> has_objects_below(env::ObjectStore& store, const std::string& key) {
   bool found = false;
-  TRY(store.list(archive_prefix(key), "", [&found](std::string_view) {
-    found = true;
-    return false;
-  }));
+  for (int listing = 0; listing < node::kListingAttempts && !found; ++listing)
+    TRY(store.list(archive_prefix(key), "", [&found](std::string_view) {
+      found = true;
+      return false;
+    }));
   return found;
 }
 
@@ -153,13 +155,16 @@ Result<bool> has_objects_below(env::ObjectStore& store, const std::string& key) 
 Result<FetchedBackup> fetch_related(env::ObjectStore& store, const AutoRestoreOptions& options,
                                     const std::shared_ptr<env::ScratchFile>& spool, WallTime now,
                                     TransferProgress& progress) {
-  TRY_ASSIGN(std::string related, options.timestamp
-                                      ? choose_timestamped(store, options.key, now, progress)
-                                      : find_greatest_timestamped(store, options.key, progress));
-  if (!related.empty() && options.timestamp)
+  std::string related;
+  if (options.timestamp) {
+    TRY_ASSIGN(related, choose_timestamped(store, options.key, now, progress));
+  }
+  if (!related.empty())
     return recoded(download_undisputed(store, options.key, related, spool, progress),
                    Errc::not_found, Errc::io);
-  if (related.empty()) {
+  for (int listing = 0; listing < node::kListingAttempts && related.empty(); ++listing) {
+    TRY_ASSIGN(related, find_greatest_timestamped(store, options.key, progress));
+    if (!related.empty()) break;
     TRY_ASSIGN(related, find_kept_backup(store, options.key));
   }
   if (related.empty()) return fail(Errc::not_found, "it does not exist");

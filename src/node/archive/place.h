@@ -15,9 +15,6 @@
 
 namespace lockstep::node {
 
-// An object counts as absent from a listing only after this many listings without it.
-inline constexpr int kListingAttempts = 4;
-
 // The names of objects that are known to be corrupt.
 using CorruptObjects = std::set<std::string>;
 

@@ -18,6 +18,9 @@
 
 namespace lockstep::node {
 
+// An object counts as absent from a listing only after this many listings without it.
+inline constexpr int kListingAttempts = 4;
+
 // All arguments and results that stand for a cluster are its ID, as 32 hexadecimal digits.
 class Lineage {
  public:

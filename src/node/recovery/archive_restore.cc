@@ -60,6 +60,7 @@ class HistoryChooser {
   }
 
   [[nodiscard]] bool has_store_failed() const { return store_failure_.has_value(); }
+  [[nodiscard]] bool has_skipped_history() const { return has_skipped_history_; }
 
   Result<bool> is_output_empty() {
     TRY_ASSIGN(const auto schema, read_schema(out_));
@@ -253,6 +254,7 @@ class HistoryChooser {
       if (restored) return std::move(*restored);
       if (restored.error().code != Errc::corrupt || !cluster.back()->bases.empty())
         return std::unexpected(restored.error());
+      has_skipped_history_ = true;
       notes.push_back(
           fmt::format("history {} has no complete base, so its entries up to index {} "
                       "({}) were not restored",
@@ -362,6 +364,7 @@ class HistoryChooser {
   const ReadObject read_;
   env::File& out_;
   std::optional<Error> store_failure_;
+  bool has_skipped_history_ = false;  // No base of it was listed.
 };
 
 }  // namespace
@@ -377,7 +380,9 @@ Result<ArchiveRestore> restore_from_archive(const ArchiveSource& source, Archive
   HistoryChooser chooser(source, out);
   auto restored = chooser.run(listing.histories(), selection);
   for (int i = 0; i < kRelistingsMax; ++i) {
-    if (restored || chooser.has_store_failed() || !lacks_objects(restored.error())) break;
+    const bool may_lack_objects =
+        restored ? chooser.has_skipped_history() : lacks_objects(restored.error());
+    if (chooser.has_store_failed() || !may_lack_objects) break;
     TRY_ASSIGN(const bool has_grown, listing.complete());
     if (!has_grown) break;
     restored = chooser.run(listing.histories(), selection);

@@ -13,7 +13,7 @@ namespace lockstep::node {
 namespace {
 
 // A remote store needs 50 requests to list this many.
-constexpr std::size_t kListedTwiceMax = 50'000;
+constexpr std::size_t kRelistedNamesMax = 50'000;
 
 }  // namespace
 
@@ -31,13 +31,11 @@ RestoreHooks ArchiveSource::hooks() const {
 Result<ArchiveListing> ArchiveListing::read(const ArchiveSource& source, std::string history) {
   ArchiveListing listing(source, std::move(history));
   TRY(listing.add_listing(listing.history_, ""));
-  if (listing.histories_.empty() || listing.names_.size() <= kListedTwiceMax) {
+  if (listing.histories_.empty() || listing.names_.size() <= kRelistedNamesMax) {
     TRY(listing.complete());
   } else if (const ArchiveHistory& newest = listing.histories_.back(); !newest.logs.empty()) {
     TRY(listing.add_listing(newest.name + "/log-", to_string(newest.logs.back())));
   }
-  // "No archive" lets a cluster start empty, so it takes a third listing.
-  if (listing.histories_.empty()) TRY(listing.complete());
   if (!listing.histories_.empty()) return listing;
   return fail(Errc::not_found, fmt::format("found no history{}{} in {}",
                                            listing.history_.empty() ? "" : " that begins with ",
@@ -55,7 +53,7 @@ Result<bool> ArchiveListing::complete() {
   std::optional<ObjectName> end;
   if (!histories_.empty() && histories_.back().tail() != nullptr) end = *histories_.back().tail();
   const std::size_t before = count_through(end ? &*end : nullptr);
-  TRY(add_listing(history_, ""));
+  for (int left = std::exchange(listings_due_, 1); left > 0; --left) TRY(add_listing(history_, ""));
   return count_through(end ? &*end : nullptr) > before;
 }
 

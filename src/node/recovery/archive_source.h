@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "env/object_store.h"
+#include "node/common/lineage.h"
 #include "node/recovery/restore.h"
 
 namespace lockstep::node {
@@ -29,8 +30,9 @@ class ArchiveListing {
   // all of a small archive, or the end of a large one. Errc::not_found: there is no such history.
   static Result<ArchiveListing> read(const ArchiveSource& source, std::string history);
 
-  // Lists everything again. Returns whether an object was found that the histories had lacked, not
-  // counting log objects that were archived meanwhile.
+  // Lists everything again, until that was done at least kListingAttempts times. Returns whether an
+  // object was found that the histories had lacked, not counting log objects that were archived
+  // meanwhile.
   Result<bool> complete();
   // From the oldest to the newest, and never empty. complete() invalidates references.
   [[nodiscard]] const std::vector<ArchiveHistory>& histories() const { return histories_; }
@@ -43,7 +45,8 @@ class ArchiveListing {
 
   const ArchiveSource& source_;
   std::string history_;
-  std::vector<std::string> names_;  // Sorted.
+  int listings_due_ = kListingAttempts - 1;  // For the next call of complete().
+  std::vector<std::string> names_;           // Sorted.
   std::vector<ArchiveHistory> histories_;
 };
 

@@ -397,5 +397,17 @@ TEST_F(ArchiveRestoreTest, verify_finds_damage_that_a_restore_gets_around) {
   EXPECT_EQ(problems(4), "");
 }
 
+TEST_F(ArchiveRestoreTest, the_newest_cluster_is_restored_whichever_object_three_listings_lack) {
+  add_base(1);
+  add_log(2, 3);
+  use_history('b', 1);
+  add_base(10);
+  add_log(11, 12);
+  for (const auto& [key, bytes] : store_.objects) {
+    store_.unlisted[key] = 3;
+    EXPECT_EQ(following(), "12") << key;
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::node
