@@ -167,7 +167,7 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
       room(env, options.self, consensus, *database, directory,
            std::bind_front(&Snapshotter::note_free_space, &snapshotter)),
       agreement(env, options, consensus, directory, membership),
-      preference(env, options.self,
+      preference(env, options.self, options.preference_pause,
                  {consensus, directory, handover, proposer.execution(), step_server,
                   [this] { return health(); }, [this] { admit_writes(); }}),
       doorkeeper(env),

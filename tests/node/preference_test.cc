@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "node/preference/pause.h"
+#include "node/common/preference_pause.h"
 #include "sim/clients/admin/probe.h"
 #include "tests/sim/support/member_drama.h"
 
@@ -139,6 +139,23 @@ TEST_F(PreferredLeaders, wait_for_a_transaction_that_is_too_large_to_repeat) {
   EXPECT_TRUE(status(leader_).preference.reason.ends_with("running write or transaction"));
   run_on_stream("COMMIT");
   EXPECT_TRUE(until([&] { return world->leader() == best_; }, seconds(1))) << violation();
+}
+
+TEST_F(PreferredLeaders, keep_their_pause_when_a_node_reopens_and_hears_no_other) {
+  start();
+  ASSERT_EQ(prefer_both().status, 200U);
+  ASSERT_TRUE(converge(*world, seconds(5))) << violation();
+  const std::size_t deposed = leader_;
+  const std::uint64_t starts = world->machine(deposed).starts();
+  world->network().split(std::uint64_t{1} << deposed);
+  ASSERT_TRUE(write(new_leader(deposed).value(), 1, 1));
+  world->run_for(seconds(2));
+  for (const std::size_t each : {best_, second_})
+    world->machine(each).as_step([](node::Node& node) { node.snapshot(0, nullptr); });
+  world->run_for(seconds(1));
+  world->network().heal(true);
+  ASSERT_TRUE(until([&] { return world->machine(deposed).starts() > starts && runs(deposed); }));
+  EXPECT_GT(status(deposed).preference.pause_left, seconds(20));
 }
 
 }  // namespace THIS_FILE

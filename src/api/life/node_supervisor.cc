@@ -167,6 +167,7 @@ void NodeSupervisor::configure_node() {
   if (options_.changes) node_options_.database.capture = options_.changes->capture;
   node_options_.was_member = was_member_;
   node_options_.leader_changes = leader_changes_;
+  node_options_.preference_pause = preference_pause_;
 }
 
 env::Env NodeSupervisor::node_env() const {
@@ -359,6 +360,7 @@ void NodeSupervisor::node_ended(const node::End& end) {
   const node::NodeStatus status = node_->status();
   was_member_ = was_member_ || status.was_member;
   leader_changes_ = status.leader_changes;
+  preference_pause_ = status.preference.pause;
   process_.host.node_closing();
   reopen(end);
 }

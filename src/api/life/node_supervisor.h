@@ -121,6 +121,7 @@ class NodeSupervisor {
   std::optional<Error> damage_;  // What a running node found in its database, until it is repaired.
   bool was_member_ = false;
   node::LeaderChanges leader_changes_;
+  node::PreferencePause preference_pause_;
   node::RepairPace repair_pace_;
   TimePoint started_at_{};
   std::uint64_t incarnations_ = 0;

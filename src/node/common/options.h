@@ -9,6 +9,7 @@
 #include "env/discovery.h"
 #include "env/env.h"
 #include "node/common/leader_changes.h"
+#include "node/common/preference_pause.h"
 #include "node/common/settings.h"
 #include "node/common/stream_options.h"
 #include "node/common/types.h"
@@ -42,6 +43,8 @@ struct NodeOptions {
   bool was_member = false;
   // NodeStatus::leader_changes of the previous incarnation in this process.
   LeaderChanges leader_changes = {};
+  // PreferenceStatus::pause of that incarnation. No other member may have heard of it yet.
+  PreferencePause preference_pause = {};
   // As whom this node asks to be let in; empty: as nobody. Turns.
   std::function<Login()> join_as = {};
   // Whether that user may join as a voter, or else as a read replica; empty: everybody may. It is

@@ -12,6 +12,7 @@
 #include "base/result.h"
 #include "env/env.h"
 #include "node/common/leader_changes.h"
+#include "node/common/preference_pause.h"
 #include "node/common/read_terms.h"
 #include "node/common/settings.h"
 #include "raft/core.h"
@@ -129,6 +130,7 @@ struct PreferenceStatus {
   // Why the first preferred leader does not lead. Empty if it does, or if there is none.
   std::string reason;
   Duration pause_left{};
+  PreferencePause pause = {};
 };
 
 struct NodeStatus {

@@ -25,10 +25,11 @@ constexpr Duration kHolderGrace = seconds(1);
 
 }  // namespace
 
-Preference::Preference(env::Env env, NodeId self, Parts parts)
+Preference::Preference(env::Env env, NodeId self, PreferencePause pause, Parts parts)
     : env_(env),
       self_(std::move(self)),
       parts_(std::move(parts)),
+      pause_(pause),
       overdue_(env, "raft"),
       ticker_(env, kPreferenceInterval, [this] { tick(); }),
       poller_(env, kWriterPollInterval, [this] { advance(); }) {}
@@ -250,7 +251,7 @@ std::string Preference::reason() const {
 }
 
 PreferenceStatus Preference::status() const {
-  return {.reason = reason(), .pause_left = pause_.left(env_.clock.now())};
+  return {.reason = reason(), .pause_left = pause_.left(env_.clock.now()), .pause = pause_};
 }
 
 }  // namespace lockstep::node

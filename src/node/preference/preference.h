@@ -18,12 +18,12 @@
 #include "env/env.h"
 #include "node/common/lifeline.h"
 #include "node/common/overdue.h"
+#include "node/common/preference_pause.h"
 #include "node/common/ticker.h"
 #include "node/common/types.h"
 #include "node/consensus/consensus.h"
 #include "node/consensus/handover.h"
 #include "node/membership/directory.h"
-#include "node/preference/pause.h"
 #include "node/stream/step_server.h"
 #include "node/write/execution.h"
 
@@ -44,7 +44,7 @@ class Preference {
     std::function<void()> hold_changed;  // See holds_writes().
   };
 
-  Preference(env::Env env, NodeId self, Parts parts);
+  Preference(env::Env env, NodeId self, PreferencePause pause, Parts parts);
 
   // The node has started, or the core's role, term or leader has changed.
   void status_changed();

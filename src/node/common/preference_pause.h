@@ -2,8 +2,9 @@
 //
 // It is not in the log, because a leader that steps down often cannot write there. Every member
 // keeps the newest pause that it has heard of and passes it on in its probe replies. A pause
-// therefore survives changes of leader and restarts, unless all members restart together. Only
-// durations are sent, so the clocks need not agree.
+// therefore survives changes of leader and restarts, unless all members restart together. A
+// process also keeps it while its node reopens. Only durations are sent, so the clocks need not
+// agree.
 #pragma once
 
 #include <chrono>

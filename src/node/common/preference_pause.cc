@@ -1,4 +1,4 @@
-#include "node/preference/pause.h"
+#include "node/common/preference_pause.h"
 
 #include <algorithm>
 #include <utility>
