@@ -232,6 +232,8 @@ void serve(Context& context, Request&& request, Responder&& given, bool forwarde
   if (request.target.size() < kOffloadBytes())
     return serve_at(context, context.destinations.of(request.target), std::move(request),
                     std::move(given), forwarded, attempt);
+  // The node may close before the worker has found the route, and then abandons the request.
+  if (is_hrana(request.target)) given = hrana::with_protocol_errors(std::move(given));
   const auto target = std::make_shared<std::string>(std::move(request.target));
   work_then(
       context, true, [target] { return destination_of(*target); },

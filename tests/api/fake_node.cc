@@ -203,7 +203,8 @@ void Node::classify(std::string command, std::shared_ptr<sql::Demand>, Classifie
 
 void Node::aside(std::move_only_function<void()> work, std::move_only_function<void()> done) {
   work();
-  done();
+  if (!state_->script.hold_work) return done();
+  state_->script.held.emplace_back([done = std::move(done)](const auto&) mutable { done(); });
 }
 
 void Node::discard(sql::CommandResult) {}

@@ -26,6 +26,7 @@ struct Script {
   std::deque<sql::CommandResult> parts;  // of a long read's rows, which go on in the answer
   Headers forwarded_headers;             // of the last request that was passed on
   bool hold_answers = false;             // keep the callbacks instead of calling them
+  bool hold_work = false;                // The completions of Node::aside() go to `held` too.
   std::vector<node::AnswerFn> held;
   node::ForwardLimit forward_limit = node::ForwardLimit::total;  // of the last forwarded request
   std::vector<node::RequestStatus> writes;                       // cancelling one removes it

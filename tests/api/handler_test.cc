@@ -6,6 +6,8 @@
 #include <limits>
 
 #include "api/db/statements.h"
+#include "api/hrana/failure.h"
+#include "api/request/replies.h"
 #include "base/bugs.h"
 #include "handler_fixture.h"
 
@@ -392,6 +394,25 @@ TEST_F(HandlerTest, bug_failed_but_proposed_lies_about_an_undecided_write) {
   switch_bug_on(Bug::none);
   EXPECT_EQ(response.status, 503u);
   EXPECT_EQ(response.body, "leader not found\n");
+}
+
+TEST_F(HandlerTest, a_hrana_request_that_is_abandoned_before_its_route_is_known_gets_a_code) {
+  start(Standing::leader);
+  std::optional<Response> got;
+  script_.hold_work = true;
+  handler_->handle({"POST", "/v2/pipeline?x=" + std::string(1U << 20U, 'x'), {}, "{}"},
+                   Responder([&got](Response response) { got = std::move(response); }));
+  ASSERT_FALSE(got);
+  script_.held.clear();
+  ASSERT_TRUE(got);
+  EXPECT_EQ(got->status, 500U);
+  EXPECT_TRUE(got->body.contains(R"("code":"OUTCOME_UNKNOWN")")) << got->body;
+}
+
+TEST(HranaErrors, a_503_with_an_unknown_outcome_does_not_become_unavailable) {
+  const Response response = hrana::in_protocol_form(
+      text_response(503, "request abandoned; it may or may not take effect"));
+  EXPECT_TRUE(response.body.contains(R"("code":"OUTCOME_UNKNOWN")")) << response.body;
 }
 
 }  // namespace THIS_FILE

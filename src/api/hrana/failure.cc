@@ -31,7 +31,9 @@ Code code_of_sqlite(int extended_code) {
 Failure failure_of_response(const Response& response) {
   std::string text = response.body;
   if (text.ends_with('\n')) text.pop_back();
-  if (response.is_broken) return failure(kOutcomeUnknown, text);
+  // A response that another node has passed back keeps only its text.
+  if (response.is_broken || (response.status == 503 && text.contains("may or may not")))
+    return failure(kOutcomeUnknown, text);
   switch (response.status) {
     case 400:
       return failure(kInvalidRequest, text);
