@@ -124,17 +124,8 @@ Differential::Differential(Violations& violations, TimePoint now,
 }
 
 Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWrite> writes) {
-  std::optional<ReplicaSchema> schema;
-  if (std::ranges::any_of(writes, [](const auto& each) { return !each.reserved.empty(); })) {
-    TRY_ASSIGN(const std::string before, file());
-    schema.emplace(before, PlainSqlite(before).root_pages());
-  }
   static_assert(excluded("the code that applies pages"));
   TRY(database_->apply({&entry, 1}));
-  if (schema) {
-    TRY_ASSIGN(const std::string after, file());
-    if (!schema->is_schema_of(after)) schema.reset();
-  }
   Unknown unknown = Unknown::nothing;
   for (const ExecutedWrite& write : writes) {
     TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
@@ -147,8 +138,7 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
     judge_seed(command, entry.index);
     if (!is_executed(command, write.result)) continue;
     // The replica has no state between two requests of a batch that plain SQLite could go on from.
-    unknown =
-        unknown == Unknown::nothing ? follow(command, write, entry.index, schema) : Unknown::all;
+    unknown = unknown == Unknown::nothing ? follow(command, write, entry.index) : Unknown::all;
   }
   if (unknown == Unknown::nothing) return {};
   return unknown == Unknown::all ? take_all() : take_counters();
@@ -199,12 +189,8 @@ bool Differential::is_executed(const wire::Command& command, const sql::CommandR
 }
 
 Differential::Unknown Differential::follow(const wire::Command& command, const ExecutedWrite& write,
-                                           LogIndex index,
-                                           const std::optional<ReplicaSchema>& schema) {
+                                           LogIndex index) {
   if (is_load(command) && excluded("the database after a load")) return Unknown::all;
-  const bool skips_keys = !write.reserved.empty();
-  if (skips_keys && !schema && excluded("reserved rowids during a schema change"))
-    return Unknown::all;
   const std::string said = text_of(write.result);
   // That it has met a bound is not taken on the node's word alone.
   const bool is_bounded =
@@ -214,8 +200,7 @@ Differential::Unknown Differential::follow(const wire::Command& command, const E
   const bool adds_plan_rows = PlanRows::may_add_rows(command);
   const std::int64_t last_before = adds_plan_rows ? last_plan_row(*plain_) : 0;
   const std::string right = text_of(
-      plain_->run(command, skips_keys ? schema->keys_above(write.reserved, plain_->root_pages())
-                                      : KeyChoice()));
+      plain_->run(command, write.reserved.empty() ? KeyChoice() : keys_above(write.reserved)));
   if (adds_plan_rows) plan_rows_.note(command, last_before, last_plan_row(*plain_));
   const auto optimizes = [](const wire::Statement& each) { return each.sql == "PRAGMA optimize"; };
   if (std::ranges::any_of(command.statements, optimizes) && excluded("query plans of writes"))

@@ -14,7 +14,6 @@
 #include "sim/judges/key_oracle.h"
 #include "sim/judges/lineage/entry_lineage.h"
 #include "sim/judges/plain_sqlite.h"
-#include "sim/judges/rowids/replica_schema.h"
 #include "sim/judges/violation.h"
 #include "sim/judges/write_oracle.h"
 #include "sim/machine/disk/disk.h"
@@ -56,9 +55,7 @@ class Differential {
  private:
   // What plain SQLite has to copy from the replica, after a request that it cannot reproduce.
   enum class Unknown : std::uint8_t { nothing, counters, all };
-  // `schema` is the replica's before the entry. It is read only if the write had to skip rowids.
-  Unknown follow(const wire::Command& command, const ExecutedWrite& write, LogIndex index,
-                 const std::optional<ReplicaSchema>& schema);
+  Unknown follow(const wire::Command& command, const ExecutedWrite& write, LogIndex index);
   void follow_stream(const ExecutedWrite& write, LogIndex index);
   void judge_seed(const wire::Command& command, LogIndex index);
   bool is_executed(const wire::Command& command, const sql::CommandResult& result);

@@ -3,12 +3,22 @@
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 #include <vector>
+
+#include "base/hash.h"
 
 namespace lockstep::sql {
 
+// Identifies a table by its name, because DROP TABLE and VACUUM give root pages to other tables.
+// The records of a leader that runs 0.4.0 have root pages, which the top bit keeps from matching.
+// Two tables with one ID skip each other's reserved rowids, which only leaves gaps.
+inline std::uint32_t table_id(std::string_view name) {
+  return static_cast<std::uint32_t>(hash64(name)) | 0x8000'0000U;
+}
+
 struct GeneratedKey {
-  std::uint32_t table = 0;  // The table's root page in the main database.
+  std::uint32_t table = 0;  // See table_id().
   std::int64_t rowid = 0;
 
   friend bool operator==(const GeneratedKey&, const GeneratedKey&) = default;

@@ -4,12 +4,17 @@
 #include <sqlite3.h>
 #include <sqlite3_shim.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace lockstep::sim {
 
 std::uint32_t NewKey::table() const {
   return request_.table;
+}
+
+const char* NewKey::table_name() const {
+  return lockstep_sqlite3_rowid_table_name(&request_);
 }
 
 std::int64_t NewKey::natural() const {
@@ -37,12 +42,13 @@ int step_with_keys(sqlite3_stmt* statement, const KeyChoice& choice) {
   return lockstep_sqlite3_step(statement, &hook);
 }
 
-KeyChoice keys_above(std::map<std::uint32_t, std::int64_t> reserved) {
+KeyChoice keys_above(sql::GeneratedKeys reserved) {
   return [reserved = std::move(reserved)](const NewKey& key) {
-    const auto found = reserved.find(key.table());
+    const auto found =
+        std::ranges::find(reserved, sql::table_id(key.table_name()), &sql::GeneratedKey::table);
     const bool skips =
-        found != reserved.end() && found->second >= key.natural() && key.is_free(found->second + 1);
-    return skips ? found->second + 1 : key.natural();
+        found != reserved.end() && found->rowid >= key.natural() && key.is_free(found->rowid + 1);
+    return skips ? found->rowid + 1 : key.natural();
   };
 }
 

@@ -4,7 +4,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <span>
 #include <string>
 
@@ -22,6 +21,7 @@ class NewKey {
 
   // The root page in plain SQLite, which is not the one on the nodes.
   [[nodiscard]] std::uint32_t table() const;
+  [[nodiscard]] const char* table_name() const;
   [[nodiscard]] std::int64_t natural() const;
   [[nodiscard]] bool is_autoincrement() const;
   [[nodiscard]] bool is_free(std::int64_t rowid) const;
@@ -36,8 +36,8 @@ using KeyChoice = std::function<std::int64_t(const NewKey& key)>;
 // Like sqlite3_step(). `choice` may be empty.
 int step_with_keys(sqlite3_stmt* statement, const KeyChoice& choice);
 
-// Skips the rowids up to the highest reserved one of each root page.
-KeyChoice keys_above(std::map<std::uint32_t, std::int64_t> reserved);
+// Skips the rowids up to the highest reserved one of each table.
+KeyChoice keys_above(sql::GeneratedKeys reserved);
 
 // Supplies the rowids that a leader has reported for one statement, and checks them.
 class ReportedKeys {

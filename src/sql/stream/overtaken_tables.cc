@@ -8,13 +8,13 @@
 
 namespace lockstep::sql {
 
-void OvertakenTables::add(GeneratedKey key, bool is_overtaken) {
-  const auto table = std::ranges::find(tables_, key.table, &Table::root);
+void OvertakenTables::add(std::uint32_t root, std::int64_t rowid, bool is_overtaken) {
+  const auto table = std::ranges::find(tables_, root, &Table::root);
   if (table == tables_.end()) {
-    if (is_overtaken) tables_.push_back({key.table, position_, {key.rowid}});
+    if (is_overtaken) tables_.push_back({root, position_, {rowid}});
     return;
   }
-  table->own.insert(std::ranges::upper_bound(table->own, key.rowid), key.rowid);
+  table->own.insert(std::ranges::upper_bound(table->own, rowid), rowid);
 }
 
 int OvertakenTables::is_overtaker(void* table, long long rowid) {

@@ -20,7 +20,7 @@ class OvertakenTables {
   // The next keys belong to the statement at this position of the record.
   void begin_statement(std::size_t position) { position_ = position; }
   // Call this for each rowid that is chosen.
-  void add(GeneratedKey key, bool is_overtaken);
+  void add(std::uint32_t root, std::int64_t rowid, bool is_overtaken);
   // Call this before and after the step in which a statement makes its changes.
   void check(sqlite3_stmt* statement);
   // Set once a statement has scanned an overtaken table: the position of the statement whose key

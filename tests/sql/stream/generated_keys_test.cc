@@ -42,10 +42,6 @@ class KeyRig {
     EXPECT_TRUE(done) << done.error().text << " in " << sql;
   }
   std::string value(const std::string& sql) { return connection_->value_of(sql.c_str()).value(); }
-  std::uint32_t root(const std::string& table) {
-    return static_cast<std::uint32_t>(
-        std::stoul(value("SELECT rootpage FROM sqlite_schema WHERE name='" + table + "'")));
-  }
   std::string plain(const Text& text) {
     const std::string bytes = command({text});
     return show(runner_->run_alone(wire::decode_command(bytes).value()).value());
@@ -203,17 +199,17 @@ TEST_F(GeneratedRowids, tracing_alone_changes_no_result) {
 
 TEST_F(GeneratedRowids, a_supplied_key_that_is_taken_or_for_another_table_is_replaced) {
   KeyRig rig("CREATE TABLE t(name UNIQUE);INSERT INTO t VALUES('old')");
-  const std::uint32_t t = rig.root("t");
+  const std::uint32_t t = table_id("t");
   const Ran ran =
-      rig.run("INSERT INTO t VALUES('a'),('b'),('c'),('d')", {{t, 1}, {t + 1, 50}, {t, 9}});
-  EXPECT_EQ(ran.trace.keys, (GeneratedKeys{{t, 2}, {t, 3}, {t, 9}, {t, 10}}));
+      rig.run("INSERT INTO t VALUES('a'),('b'),('c'),('d')", {{t + 1, 50}, {t, 9}, {t, 1}, {t, 5}});
+  EXPECT_EQ(ran.trace.keys, (GeneratedKeys{{t, 2}, {t, 9}, {t, 10}, {t, 11}}));
   EXPECT_EQ(rig.value("SELECT name FROM t WHERE rowid=1"), "old");
   EXPECT_EQ(rig.value("PRAGMA integrity_check"), "ok");
 }
 
 TEST_F(GeneratedRowids, a_supplied_key_does_not_lower_the_sequence) {
   KeyRig rig(std::string(kAuto) + "INSERT INTO t(id) VALUES(7);DELETE FROM t");
-  EXPECT_EQ(rig.run("INSERT INTO t DEFAULT VALUES", {{rig.root("t"), 6}}).shown, "{}; (6,1)");
+  EXPECT_EQ(rig.run("INSERT INTO t DEFAULT VALUES", {{table_id("t"), 6}}).shown, "{}; (6,1)");
   EXPECT_EQ(rig.value("SELECT seq FROM sqlite_sequence"), "7");
 }
 
@@ -221,24 +217,24 @@ TEST_F(GeneratedRowids, a_cached_statement_skips_keys_only_while_they_are_reserv
   KeyRig rig(kPlain);
   const char* const insert = "INSERT INTO t DEFAULT VALUES";
   EXPECT_EQ(rig.plain(insert), "(1,1)");
-  rig.reserved = {{rig.root("t"), 10}};
+  rig.reserved = {{table_id("t"), 10}};
   EXPECT_EQ(rig.plain(insert), "(11,1)");
   rig.exec("DELETE FROM t");
   rig.reserved.clear();
   EXPECT_EQ(rig.plain(insert), "(1,1)");
-  rig.reserved = {{rig.root("t"), kLargest}};
+  rig.reserved = {{table_id("t"), kLargest}};
   EXPECT_EQ(rig.plain(insert), "(2,1)");
 }
 
 TEST_F(GeneratedRowids, a_statement_that_sqlite_prepares_again_keeps_the_hook) {
   KeyRig rig(kPlain);
   const char* const insert = "INSERT INTO t DEFAULT VALUES";
-  const std::uint32_t t = rig.root("t");
+  const std::uint32_t t = table_id("t");
   rig.run(insert);
   rig.exec(
       "CREATE TABLE log(x);CREATE TRIGGER a AFTER INSERT ON t BEGIN INSERT INTO log VALUES(1); "
       "END");
-  const GeneratedKeys keys = {{t, 20}, {rig.root("log"), 30}};
+  const GeneratedKeys keys = {{t, 20}, {table_id("log"), 30}};
   EXPECT_EQ(rig.run(insert, keys).trace.keys, keys);
   rig.exec("DROP TABLE t");
   EXPECT_TRUE(rig.run(insert).shown.starts_with("!no such table: t;"));
@@ -248,7 +244,7 @@ TEST_F(GeneratedRowids, the_transfer_optimisation_uses_supplied_keys) {
   KeyRig rig(
       "CREATE TABLE t(x);CREATE TABLE s(x);INSERT INTO s VALUES(1),(2);INSERT INTO t(rowid) "
       "VALUES(50)");
-  rig.run("INSERT INTO t SELECT * FROM s", {{rig.root("t"), 9}, {rig.root("t"), 4}});
+  rig.run("INSERT INTO t SELECT * FROM s", {{table_id("t"), 9}, {table_id("t"), 4}});
   EXPECT_EQ(rig.value("SELECT group_concat(rowid||':'||x) FROM t"), "4:2,9:1");
   EXPECT_EQ(rig.value("PRAGMA integrity_check"), "ok");
 }
@@ -257,10 +253,12 @@ TEST_F(GeneratedRowids, other_databases_and_sqlites_own_tables_are_left_alone) {
   KeyRig rig(std::string(kAuto) +
              "CREATE TEMP TABLE e(x);ATTACH ':memory:' AS m;CREATE TABLE m.a(x)");
   const std::string listing = rig.run_as("EXPLAIN INSERT INTO t DEFAULT VALUES", {});
-  for (std::uint32_t root = 1; root < 20; ++root) rig.reserved.push_back({root, 100});
+  for (const char* name : {"t", "e", "a", "c", "sqlite_sequence", "sqlite_stat1", "sqlite_master"})
+    rig.reserved.push_back({table_id(name), 100});
+  std::ranges::sort(rig.reserved, {}, &GeneratedKey::table);
   EXPECT_EQ(rig.run("EXPLAIN INSERT INTO t DEFAULT VALUES").shown, listing);
   EXPECT_EQ(rig.run("INSERT INTO t DEFAULT VALUES").trace.keys,
-            (GeneratedKeys{{rig.root("t"), 101}}));
+            (GeneratedKeys{{table_id("t"), 101}}));
   for (const char* sql : {"INSERT INTO e VALUES(1)", "INSERT INTO a VALUES(1)",
                           "CREATE TABLE c AS SELECT 1", "ANALYZE", "VACUUM"}) {
     const Ran ran = rig.run(sql);
@@ -338,6 +336,18 @@ TEST_F(GeneratedRowids, the_cost_is_that_of_one_run) {
   EXPECT_GT(cost, 5000U);
   EXPECT_EQ(rig.run(count).trace.cost, cost);
   EXPECT_LT(rig.run("SELECT 1").trace.cost, 20U);
+}
+
+TEST_F(GeneratedRowids, a_reservation_stays_with_its_table_when_root_pages_change) {
+  KeyRig rig("CREATE TABLE old(x);CREATE TABLE t(x);INSERT INTO old(rowid) VALUES(1000)");
+  rig.suspend("INSERT INTO old DEFAULT VALUES");
+  const Ran first = rig.suspend("INSERT INTO t DEFAULT VALUES");
+  rig.exec("DROP TABLE old;CREATE TABLE role(x)");
+  EXPECT_EQ(rig.plain("INSERT INTO role DEFAULT VALUES"), "(1,1)");
+  rig.run("VACUUM");
+  ASSERT_EQ(rig.value("SELECT name FROM sqlite_schema WHERE rootpage=2"), "t");
+  EXPECT_EQ(rig.plain("INSERT INTO t DEFAULT VALUES"), "(2,1)");
+  EXPECT_EQ(rig.run("INSERT INTO t DEFAULT VALUES", first.trace.keys).shown, first.shown);
 }
 
 }  // namespace THIS_FILE
