@@ -120,5 +120,31 @@ TEST_F(ImageFetcherTest,
   EXPECT_FALSE(fetcher_->busy());
 }
 
+TEST_F(ImageFetcherTest, the_chunks_of_a_lost_burst_are_requested_again_at_a_steady_pace) {
+  constexpr unsigned kChunks = 8;
+  wire::ImageHead large = head();
+  large.main_bytes = std::uint64_t{kChunks} * 4096;
+  fetcher_->fetch(NodeId{"b"}, LogIndex{1});
+  fetcher_->on_reply(
+      NodeId{"b"},
+      {.id = asks_.at(0).id, .session = 1, .kind = wire::ImageReply::Kind::head, .head = large});
+  while (asks_.size() <= kChunks) turns_.run_next();
+  asks_.clear();
+  const TimePoint lost_at = clock_.now();
+  const std::string chunk(4096, 'x');
+  for (unsigned answered = 0; answered < kChunks;) {
+    ASSERT_LT(clock_.now() - lost_at, seconds(12)) << answered;
+    turns_.run_next();
+    for (const auto& ask : std::exchange(asks_, {})) {
+      if (ask.bytes == 0) continue;
+      wire::ImageReply reply{.id = ask.id, .session = 1, .kind = wire::ImageReply::Kind::piece};
+      reply.hash = hash64(chunk);
+      reply.data = wire::compress(chunk);
+      fetcher_->on_reply(NodeId{"b"}, reply);
+      ++answered;
+    }
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::node

@@ -127,7 +127,11 @@ void ImageFetcher::on_reply(const NodeId& from, wire::ImageReply reply) {
   const bool of_session = attempt_->image && reply.session == attempt_->session;
   if (!of_head && !of_piece && !of_session) return;  // Legal: of an earlier attempt.
   attempt_->silent_looks = 0;
-  const Duration gap = env_.clock.now() - std::exchange(attempt_->heard_at, env_.clock.now());
+  // The time before a chunk was last requested says nothing about the link. If it counted, each
+  // chunk of a lost burst would be requested twice as late as the one before.
+  const TimePoint heard_at = std::exchange(attempt_->heard_at, env_.clock.now());
+  const Duration gap =
+      env_.clock.now() - (of_piece ? std::max(heard_at, piece->second.asked_at) : heard_at);
   attempt_->patience = std::clamp<Duration>(2 * gap, kFetchAgainAfter(), retry_delay_max());
   if (reply.kind == wire::ImageReply::Kind::none)
     return give_up({Errc::not_found, "node " + from.value + ": " + reply.text});
