@@ -1,5 +1,7 @@
 #include "sim/judges/hrana/conflicts.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <map>
 #include <optional>
@@ -29,11 +31,44 @@ struct Repeat {
   bool scans_overtaken_table = false;
 };
 
-bool scans_any_of(PlainSession& session, const Statement& statement,
-                  const std::set<std::uint32_t>& tables) {
-  return !tables.empty() &&
-         std::ranges::any_of(iterated_tables(session, statement),
-                             [&tables](std::uint32_t table) { return tables.contains(table); });
+// The transaction's first overtaken rowid in each table, by root page.
+using Overtaken = std::map<std::uint32_t, std::int64_t>;
+
+// Whether the statement looks up a value that an indexed column has in a row above `rowid`. In a
+// unique index that needs no loop, but the manual counts it as a scan.
+bool looks_up_higher_key(PlainSession& session, const Statement& statement, std::uint32_t table,
+                         std::int64_t rowid) {
+  const auto unquoted = [](const std::string& text) { return text.substr(1, text.size() - 2); };
+  const Outcome indexed = session.run(
+      {.sql = "SELECT t.name, c.name FROM sqlite_schema t, pragma_index_list(t.name) i, "
+              "pragma_index_info(i.name) c WHERE c.seqno = 0 AND t.rootpage = " +
+              std::to_string(table)});
+  for (const auto& names : indexed.rows) {
+    const std::string name = unquoted(names.at(0));
+    const std::string column = unquoted(names.at(1));
+    const std::string comparison = column + " = ";
+    if (!statement.sql.contains(name) || !statement.sql.contains(comparison)) continue;
+    const Outcome higher = session.run(
+        {.sql = fmt::format("SELECT {} FROM {} WHERE rowid > {}", column, name, rowid)});
+    for (const auto& row : higher.rows) {
+      const auto matches = [&](const Argument& each) {
+        return literal_of(each.value) == row.at(0);
+      };
+      if (statement.sql.contains(comparison + row.at(0)) ||
+          std::ranges::any_of(statement.arguments, matches))
+        return true;
+    }
+  }
+  return false;
+}
+
+bool scans_any_of(PlainSession& session, const Statement& statement, const Overtaken& tables) {
+  if (tables.empty()) return false;
+  const std::set<std::uint32_t> iterated = iterated_tables(session, statement);
+  return std::ranges::any_of(tables, [&](const auto& each) {
+    return iterated.contains(each.first) ||
+           looks_up_higher_key(session, statement, each.first, each.second);
+  });
 }
 
 // Nullopt if one of the events depends on a rowid that the client has not seen. The states must be
@@ -48,7 +83,7 @@ std::optional<Repeat> repeat_at(States& states, const PlainSession& stream,
   session.trace_changes(changes);
   SeenKeys seen;
   Repeat repeat;
-  std::set<std::uint32_t> overtaken;
+  Overtaken overtaken;
   for (const Event& event : transaction.events) {
     if (event.shown == Event::Shown::description) continue;
     if (event.shown == Event::Shown::nothing || !seen.can_replay(event.statement))
@@ -66,7 +101,8 @@ std::optional<Repeat> repeat_at(States& states, const PlainSession& stream,
       std::int64_t& key =
           lowest.try_emplace({repeat.effects.size(), i}, draw.natural).first->second;
       key = std::min(key, draw.natural);
-      if (draw.seen.value_or(key) < draw.natural) overtaken.insert(draw.table);
+      if (draw.seen.value_or(key) < draw.natural)
+        overtaken.try_emplace(draw.table, draw.seen.value_or(key));
     }
     if (scans_any_of(session, event.statement, overtaken)) repeat.scans_overtaken_table = true;
     repeat.effects.push_back(std::move(effect));

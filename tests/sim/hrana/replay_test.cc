@@ -142,5 +142,15 @@ TEST_F(HranaReplay, locking_transaction_conflicts_if_sqlite_would_choose_another
   EXPECT_EQ(conflict_of(books), Conflict::real);
 }
 
+TEST_F(HranaReplay, lookup_in_a_unique_index_is_a_conflict_only_if_it_finds_a_higher_key) {
+  commit("CREATE UNIQUE INDEX hr_by_op ON hr_bookings(op)");
+  commit("INSERT INTO hr_bookings VALUES(2, 50)");
+  Transaction books = open_with(booked(1));
+  books.conflicting = {{.sql = "SELECT id FROM hr_bookings WHERE op = 50"}};
+  EXPECT_EQ(conflict_of(books), Conflict::real);
+  books.conflicting = {{.sql = "SELECT id FROM hr_bookings WHERE op = 60"}};
+  EXPECT_EQ(conflict_of(books), Conflict::needless);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim::hrana
