@@ -89,24 +89,23 @@ std::optional<std::string> add_queued(const Observed& seen, Record& record) {
 void start_queue_cancellations(World& world, TimePoint until) {
   // The batch that each machine has listed last, which is not considered again.
   std::vector<std::uint64_t> newest(world.size());
-  world.step_watchers.emplace_back(
-      [&world, until, newest,
-       rng = world.rng().derive("queue cancellations")](const Machine& machine) mutable {
-        if (world.now() >= until || !machine.running() ||
-            machine.node().core().role() != raft::Role::leader)
-          return;
-        const std::vector<node::RequestStatus> writes = machine.node().writes();
-        const auto batch = std::ranges::find_if(
-            writes, [](const node::RequestStatus& each) { return each.sql.contains(" queued"); });
-        if (batch == writes.end() ||
-            std::exchange(newest[machine.number()], batch->id) == batch->id || !rng.chance(1, 4))
-          return;
-        world.queue().after(Duration(), [&world, number = machine.number(), id = batch->id,
-                                         start = machine.starts()] {
+  world.on_step.listen([&world, until, newest, rng = world.rng().derive("queue cancellations")](
+                           const Machine& machine) mutable {
+    if (world.now() >= until || !machine.running() ||
+        machine.node().core().role() != raft::Role::leader)
+      return;
+    const std::vector<node::RequestStatus> writes = machine.node().writes();
+    const auto batch = std::ranges::find_if(
+        writes, [](const node::RequestStatus& each) { return each.sql.contains(" queued"); });
+    if (batch == writes.end() || std::exchange(newest[machine.number()], batch->id) == batch->id ||
+        !rng.chance(1, 4))
+      return;
+    world.queue().after(
+        Duration(), [&world, number = machine.number(), id = batch->id, start = machine.starts()] {
           if (world.machine(number).starts() == start)
             world.machine(number).as_step([id](node::Node& node) { node.cancel_write(id); });
         });
-      });
+  });
 }
 
 }  // namespace lockstep::sim

@@ -52,7 +52,7 @@ WorkloadClients::WorkloadClients(const WorkloadFile& file, World& world, PlanRec
       log_(committed_entries(world.raft_oracle(), world.wire_oracle())),
       checker_(file.invariants) {
   for (const UserTransaction& each : file.transactions) unsuccessful_[each.line] = "";
-  world.step_watchers.emplace_back([this](const Machine& /*machine*/) { check_commits(); });
+  world.on_step.listen([this](const Machine& /*machine*/) { check_commits(); });
 }
 
 void WorkloadClients::check_commits() {

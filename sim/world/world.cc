@@ -98,7 +98,7 @@ ClientLink::Options World::client_options() const {
 }
 
 void World::watch_frame(std::size_t from, std::string_view bytes) {
-  if (on_frame) on_frame(bytes);
+  on_frame.emit(bytes);
   Machine& machine = *machines_[from];
   if (!swarm_.keeps_history || (machine.running() && !is_of_this_cluster(machine))) return;
   const auto frame = wire::decode_frame(bytes);
@@ -114,7 +114,7 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
       if (peer->name() == frame->to.value) trace_.reach(*moment, from, peer->number());
   if (promise == Promise::none) return;
   keep_for_late(*frame, bytes);
-  if (on_promise) on_promise(from, promise);
+  on_promise.emit(from, promise);
 }
 
 void World::ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise) {
@@ -220,7 +220,7 @@ bool World::is_of_this_cluster(const Machine& machine) {
 void World::after_step(Machine& machine) {
   if (!swarm_.keeps_history) return;
   const std::size_t number = machine.number();
-  for (const auto& watch : step_watchers) watch(machine);
+  on_step.emit(machine);
   life_oracle_->after_step(machine);
   standing_.after_step(queue_.now(), machine);
   read_oracle_->after_step(now(), number, machine.node().core());
@@ -231,7 +231,7 @@ void World::after_step(Machine& machine) {
   check_fallen(machine.node().core());
   if (!lives_[number].is_member && !machine.node().core().membership().members.empty()) {
     lives_[number].is_member = true;
-    if (on_admitted) on_admitted(number);
+    on_admitted.emit(number);
   }
   const raft::Core& core = machine.node().core();
   if (core.durable_index() > LogIndex{} && !core.is_fenced()) lives_[number].holds_members = true;
@@ -250,7 +250,7 @@ void World::after_step(Machine& machine) {
   // One who is alone has sent nothing that promised its term.
   if (may_copy_disk(number)) power_oracle_.promised(machine);
   trace_.add("leader", number, machine.node().core().term().value);
-  if (on_new_leader) on_new_leader(number);
+  on_new_leader.emit(number);
 }
 
 void World::log_written(Machine& machine, std::string_view bytes) {
@@ -260,12 +260,12 @@ void World::log_written(Machine& machine, std::string_view bytes) {
     conduct_.stored(machine.number(), wire_oracle_.stored(queue_.now(), bytes));
   if (swarm_.asks_for_grounds && machine.running()) conduct_.writes(now(), machine, bytes);
   if (swarm_.draws(Fault::bit_rot)) check_mending(machine, bytes);
-  if (on_log_write) on_log_write(machine.number());
+  on_log_write.emit(machine.number());
 }
 
 void World::before_sync(Machine& machine, std::string_view file) {
   const std::size_t number = machine.number();
-  if (on_sync) on_sync(number, file);
+  on_sync.emit(number, file);
   if (lives_[number].sync_failed && excluded("copies of corrupt files")) return;
   if (may_copy_disk(number)) power_oracle_.before_sync(machine, file);
 }

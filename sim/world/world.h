@@ -35,6 +35,7 @@
 #include "sim/world/discovery.h"
 #include "sim/world/instruments/run_instruments.h"
 #include "sim/world/neighbours.h"
+#include "sim/world/signal.h"
 #include "sim/world/swarm.h"
 #include "sim/world/upgrades.h"
 
@@ -186,31 +187,32 @@ class World final : public MachineHost {
     return trace_.signs()[static_cast<std::size_t>(sign)];
   }
 
+  // A std::size_t in these signals is the number of a machine.
   // Called with each frame that a node hands to the network.
-  std::function<void(std::string_view frame)> on_frame;
+  Signal<std::string_view> on_frame;
   // Called when a machine has sent a promise, when one has begun to lead, and inside the job that
   // writes to a log.
-  std::function<void(std::size_t machine, Promise promise)> on_promise;
-  std::function<void(std::size_t machine)> on_new_leader;
+  Signal<std::size_t, Promise> on_promise;
+  Signal<std::size_t> on_new_leader;
   // Called when a machine that held nothing has become a member.
-  std::function<void(std::size_t machine)> on_admitted;
-  std::function<void(std::size_t machine)> on_log_write;
+  Signal<std::size_t> on_admitted;
+  Signal<std::size_t> on_log_write;
   // Called inside the job that syncs a file, or (empty) the folder; that sync succeeds.
-  std::function<void(std::size_t machine, std::string_view file)> on_sync;
+  Signal<std::size_t, std::string_view> on_sync;
   // Likewise inside one that applies entries.
-  std::function<void(std::size_t machine)> on_wal_write;
+  Signal<std::size_t> on_wal_write;
   // Called when a client's request reaches a process, before the process sees it.
-  std::function<void(std::size_t machine, const api::Request& request)> on_request;
+  Signal<std::size_t, const api::Request&> on_request;
   // May change what a machine is started with.
   std::function<void(std::size_t machine, node::NodeOptions& options)> on_start;
   // Replaces the change capture that the swarm describes.
   std::function<std::shared_ptr<api::ChangeService>(const env::Clock&, env::Turns&)>
       on_change_service;
   // Called just before a machine opens again what an image or a repair has left on its disk.
-  std::function<void(std::size_t machine)> on_reopen;
-  // Workloads add these. The first are called after each step of a node, and the second once the
-  // cluster has converged at the end of a run.
-  std::vector<std::function<void(const Machine& machine)>> step_watchers;
+  Signal<std::size_t> on_reopen;
+  // Called after each step of a node.
+  Signal<const Machine&> on_step;
+  // Workloads add these, which run once the cluster has converged at the end of a run.
   std::vector<std::function<void()>> final_checks;
 
   // MachineHost.
@@ -226,12 +228,10 @@ class World final : public MachineHost {
   std::shared_ptr<api::ChangeService> change_service(const env::Clock& clock,
                                                      env::Turns& turns) override;
   void configure_handler(Machine& machine, api::HandlerOptions& options) override;
-  void wal_written(Machine& machine) override {
-    if (on_wal_write) on_wal_write(machine.number());
-  }
+  void wal_written(Machine& machine) override { on_wal_write.emit(machine.number()); }
   void reached(Machine& machine, Moment moment) override { trace_.reach(moment, machine.number()); }
   void request_arrived(Machine& machine, const api::Request& request) override {
-    if (on_request) on_request(machine.number(), request);
+    on_request.emit(machine.number(), request);
   }
 
  private:

@@ -167,17 +167,17 @@ INSTANTIATE_TEST_SUITE_P(WithoutFaults, RoundTrips, testing::ValuesIn(kRows),
 TEST_F(RoundTrips, a_write_costs_no_message_about_its_commit_while_nothing_reads) {
   constexpr int kWrites = 10;
   int notices = 0;
-  world->on_frame = [&notices](std::string_view bytes) {
+  world->on_frame.listen([&notices](std::string_view bytes) {
     const wire::Frame frame = wire::decode_frame(bytes).value();
     const auto* message = std::get_if<raft::Message>(&frame.body);
     const auto* append = message != nullptr ? std::get_if<raft::Append>(&message->body) : nullptr;
     if (std::holds_alternative<wire::CommitAsk>(frame.body) ||
         (append != nullptr && append->count == 0))
       ++notices;
-  };
+  });
   const TimePoint began = world->now();
   for (int i = 0; i < kWrites; ++i) EXPECT_TRUE(write((leader_ + 1) % 3, 1, i));
-  world->on_frame = nullptr;
+  world->on_frame.listen(nullptr);
   const auto heartbeats = 3 * ((world->now() - began) / seconds(1) + 1);
   EXPECT_LE(notices, heartbeats);
 }

@@ -59,13 +59,13 @@ TEST(Grounds, a_new_leader_makes_no_voter_of_a_learner_that_has_told_it_nothing)
   ASSERT_TRUE(converge(world, seconds(10)));
   constexpr std::size_t kLearner = 3;
   world.on_start = [](std::size_t, node::NodeOptions& options) { options.voter = true; };
-  world.on_new_leader = [&world](std::size_t) {
+  world.on_new_leader.listen([&world](std::size_t) {
     for (std::size_t i = 0; i < world.size(); ++i) {
       const Duration sync = milliseconds(i == kLearner ? 1'000 : 200);
       world.machine(i).set_disk_speed({.sync_min = sync, .sync_max = sync});
     }
     world.start_machine(kLearner);
-  };
+  });
   world.crash(kLearner, {}, std::nullopt);
   for (std::size_t i = 0; i < kLearner; ++i) world.crash(i, {}, milliseconds(1));
   const auto votes = [&world] {

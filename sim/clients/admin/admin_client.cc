@@ -42,7 +42,7 @@ class AdminClient::Run {
  public:
   explicit Run(World& world)
       : world_(world), rng_(world.rng().derive("admin client")), watched_(world.size()) {
-    world.step_watchers.emplace_back([this](const Machine& machine) { watch(machine); });
+    world.on_step.listen([this](const Machine& machine) { watch(machine); });
     watch_statistics(world);
     world.final_checks.emplace_back([this] { finish(); });
   }

@@ -207,10 +207,9 @@ class StatisticsDrill {
 }  // namespace
 
 void watch_statistics(World& world) {
-  world.step_watchers.emplace_back(
-      [&world, steps = std::uint64_t{0}](const Machine& machine) mutable {
-        if (++steps % kStepsPerInspection == 0) inspect_statistics(world, machine.number());
-      });
+  world.on_step.listen([&world, steps = std::uint64_t{0}](const Machine& machine) mutable {
+    if (++steps % kStepsPerInspection == 0) inspect_statistics(world, machine.number());
+  });
 }
 
 void run_statistics_drill(World& world) {

@@ -42,7 +42,7 @@ void ServiceOracle::start(TimePoint until) {
   if (world_.swarm().disturbed == Disturbed::follower) victim_ = disturbed_follower(world_.swarm());
   // A checkpoint can shrink the reported size at once, while the drain goes on until the WAL
   // restarts. So the size is watched at every step.
-  world_.step_watchers.emplace_back([this](const Machine& machine) {
+  world_.on_step.listen([this](const Machine& machine) {
     if (is_healthy(machine.number()) &&
         machine.node().status().wal_bytes >= world_.swarm().node.wal_bytes_max / 2)
       may_drain_until_ = world_.now() + kWalDrainLimit;

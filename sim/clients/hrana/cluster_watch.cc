@@ -12,7 +12,7 @@ namespace lockstep::sim::hrana {
 
 ClusterWatch::ClusterWatch(World& world, Duration idle_limit)
     : world_(world), idle_limit_(idle_limit), idle_since_(world.size()) {
-  world.step_watchers.emplace_back([this](const Machine& machine) { after_step(machine); });
+  world.on_step.listen([this](const Machine& machine) { after_step(machine); });
 }
 
 void ClusterWatch::after_step(const Machine& machine) {

@@ -49,14 +49,13 @@ bool IdleSkipper::await_heartbeat(Duration bound) {
     return is_idle();
   }
   std::size_t appends = 0;
-  world_.on_frame = [&appends](std::string_view bytes) {
+  const Subscription watching = world_.on_frame.subscribe([&appends](std::string_view bytes) {
     const auto frame = wire::decode_frame(bytes);
     const auto* message = frame ? std::get_if<raft::Message>(&frame->body) : nullptr;
     if (message != nullptr && std::holds_alternative<raft::Append>(message->body)) ++appends;
-  };
+  });
   const bool is_ready = world_.run_until(
       [&] { return std::exchange(appends, 0) >= world_.size() - 1 && is_idle(); }, bound);
-  world_.on_frame = nullptr;
   return is_ready;
 }
 

@@ -31,11 +31,10 @@ class DamageDrill {
     auto watch = [this](std::size_t machine, Promise promise) {
       if (machine == damage_.victim && promise == Promise::vote) check_vote();
     };
-    auto before = std::exchange(world_.on_promise, watch);
+    const Subscription watching = world_.on_promise.subscribe(watch);
     damage_.forces_recovery ? damage_and_recover() : damage_bare_quorum();
     for (std::size_t i = 0; i < world_.size(); ++i) world_.start_machine(i);
     converge();
-    world_.on_promise = std::move(before);
   }
 
  private:

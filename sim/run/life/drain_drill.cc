@@ -291,12 +291,12 @@ class DrainDrill : public Drill {
           reply->status != wire::kStillRunning)
         unanswered.reset();
     };
-    auto before = std::exchange(world_.on_frame, watch);
+    Subscription watching = world_.on_frame.subscribe(watch);
     world_.machine(target).stall(env::LaneKind::read, milliseconds(rng_.between(300, 800)));
     const auto has_responded = stop_in_request(
         via, target,
         http_request("POST", "/db/query?level=weak", R"(["SELECT count(*) FROM drain_drill"])"));
-    world_.on_frame = std::move(before);
+    watching.reset();
     return has_responded &&
            expect("graceful stop cut a request", *has_responded && !unanswered,
                   fmt::format("{} exited without responding to a read of less than 1 s that was "

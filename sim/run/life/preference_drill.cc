@@ -45,10 +45,10 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     if (reaps() || !settle() || !has_three_voters() ||
         !execute("CREATE TABLE IF NOT EXISTS preference_drill(v)"))
       return;
-    auto before = std::exchange(world_.on_frame, [this](std::string_view bytes) { watch(bytes); });
+    const Subscription watching =
+        world_.on_frame.subscribe([this](std::string_view bytes) { watch(bytes); });
     if (play_scene() && settle() && play_scene()) prefer({});
     ++traffic_;
-    world_.on_frame = std::move(before);
     world_.network().heal(true);
     restore();
   }

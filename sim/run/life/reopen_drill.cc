@@ -65,33 +65,33 @@ class ReopenDrill {
       if (i != lagging)
         world_.machine(i).as_step([](node::Node& node) { node.snapshot({}, nullptr); });
     world_.run_for(milliseconds(300));
-    const auto before = world_.on_reopen;
+    Subscription watching;
     if (rng_.chance(1, 2)) {
       const Duration span = milliseconds(rng_.between(1, 2'500));
-      world_.on_reopen = [&world = world_, span, is_due = true](std::size_t number) mutable {
-        if (!std::exchange(is_due, false)) return;
-        world.set_full(number, true);
-        world.queue().after(span, [&world, number] { world.set_full(number, false); });
-      };
+      watching = world_.on_reopen.subscribe(
+          [&world = world_, span, is_due = true](std::size_t number) mutable {
+            if (!std::exchange(is_due, false)) return;
+            world.set_full(number, true);
+            world.queue().after(span, [&world, number] { world.set_full(number, false); });
+          });
     }
     world_.network().heal(true);
     // A node looks for the end of a recovery every 100 ms.
     if (converge()) world_.run_for(milliseconds(200));
-    world_.on_reopen = before;
   }
 
   // The power fails while a node writes a batch of several sectors. Most batches fit into one.
   void tear_append() {
     if (!converge()) return;
     const std::size_t victim = rng_.below(world_.size());
-    const auto before = std::exchange(world_.on_log_write, [&world = world_, victim, is_due = true](
-                                                               std::size_t number) mutable {
-      if (number == victim && std::exchange(is_due, false))
-        world.crash_in_job(victim, 0, {.power = true, .loss = Loss::torn_512}, milliseconds(50));
-    });
+    const Subscription watching = world_.on_log_write.subscribe(
+        [&world = world_, victim, is_due = true](std::size_t number) mutable {
+          if (number == victim && std::exchange(is_due, false))
+            world.crash_in_job(victim, 0, {.power = true, .loss = Loss::torn_512},
+                               milliseconds(50));
+        });
     world_.ask(*world_.leader(), reopen_drill_write("randomblob(2000)"));
     world_.run_for(world_.swarm().node.raft.election_timeout);
-    world_.on_log_write = before;
     converge();
   }
 

@@ -51,8 +51,8 @@ MomentWatch::MomentWatch(World& world, Report report)
         if (node < world_.size())
           report_(kMomentTriggers.at(static_cast<std::size_t>(moment)), node, peer);
       });
-  world_.on_request = std::bind_front(&MomentWatch::on_request, this);
-  world_.step_watchers.emplace_back([this](const Machine& machine) { after_step(machine); });
+  world_.on_request.listen(std::bind_front(&MomentWatch::on_request, this));
+  world_.on_step.listen([this](const Machine& machine) { after_step(machine); });
 }
 
 void MomentWatch::on_request(std::size_t node, const api::Request& request) {

@@ -40,17 +40,16 @@ Triggers::Triggers(World& world, NodeNames& names, MessageFaults& messages, Inje
   const auto hook = [this](Trigger trigger) {
     return [this, trigger](std::size_t machine) { on_event(trigger, machine); };
   };
-  world_.on_new_leader = hook(Trigger::elected);
-  world_.on_admitted = hook(Trigger::admitted);
-  world_.on_log_write = hook(Trigger::log_write);
-  world_.on_wal_write = hook(Trigger::wal_write);
-  world_.on_reopen = hook(Trigger::reopen);
-  world_.on_promise = [this](std::size_t machine, Promise promise) {
-    on_event(trigger_of(promise), machine);
-  };
-  world_.on_sync = [this](std::size_t machine, std::string_view file) {
+  world_.on_new_leader.listen(hook(Trigger::elected));
+  world_.on_admitted.listen(hook(Trigger::admitted));
+  world_.on_log_write.listen(hook(Trigger::log_write));
+  world_.on_wal_write.listen(hook(Trigger::wal_write));
+  world_.on_reopen.listen(hook(Trigger::reopen));
+  world_.on_promise.listen(
+      [this](std::size_t machine, Promise promise) { on_event(trigger_of(promise), machine); });
+  world_.on_sync.listen([this](std::size_t machine, std::string_view file) {
     on_event(file.starts_with("log-") ? Trigger::log_sync : trigger_of_sync(file), machine);
-  };
+  });
 }
 
 void Triggers::arm(PlanStep step) {

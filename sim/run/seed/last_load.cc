@@ -182,13 +182,9 @@ void disturb_load(World& world, Rng& rng, const std::optional<Exchange>& answer)
 bool await_frame(World& world, const std::optional<Exchange>& answer,
                  const std::function<bool(std::string_view)>& matches) {
   bool is_sent = false;
-  auto watcher = std::exchange(world.on_frame, nullptr);
-  world.on_frame = [&](std::string_view frame) {
-    if (watcher) watcher(frame);
-    is_sent = is_sent || matches(frame);
-  };
+  const Subscription watching = world.on_frame.subscribe(
+      [&](std::string_view frame) { is_sent = is_sent || matches(frame); });
   world.run_until([&] { return answer || is_sent; }, seconds(5));
-  world.on_frame = std::move(watcher);
   return is_sent;
 }
 

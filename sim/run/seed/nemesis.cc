@@ -70,6 +70,7 @@ void Nemesis::start(TimePoint until) {
   until_ = until;
   goes_back_ = false;
   if (!world_.swarm().any_fault()) return;
+  subscriptions_.clear();
   react_to_promises();
   react_to_leaders();
   react_to_log_writes();

@@ -106,7 +106,8 @@ class Nemesis {
   std::uint64_t strikes_ = 0;
   std::optional<std::size_t> stream_proposals_;  // How many were seen, once they are watched.
   bool is_scheduled_ = false;
-  bool goes_back_ = false;  // a disk is about to
+  bool goes_back_ = false;                   // a disk is about to
+  std::vector<Subscription> subscriptions_;  // Of the reactions.
 };
 
 }  // namespace lockstep::sim

@@ -34,21 +34,22 @@ void Nemesis::react_to_promises() {
                       wants(Fault::pause_in_round) || wants(Fault::snapshot_in_fetch) ||
                       wants(Fault::stalled_lane);
   if (!wanted && !aimed_) return;
-  world_.on_promise = [this](std::size_t machine, Promise promise) {
-    const Cause cause = saw(trigger_of(promise), machine);
-    if (promise == Promise::vote || promise == Promise::image_ask)
-      stall_sometimes(machine, 30, cause);
-    if (promise == Promise::read_round) return pause_in_round(cause);
-    if (promise == Promise::image_ask) return snapshot_in_fetch(cause);
-    const bool vote = promise == Promise::vote;
-    const Fault fault = vote ? Fault::crash_after_vote : Fault::crash_after_ack;
-    if (!wants(fault)) return;
-    if (!reactions_.chance(1, vote ? 6 : 150)) return;
-    const bool power = reactions_.chance(2, 3);
-    const auto loss = static_cast<Loss>(reactions_.below(5));
-    const Duration within(reactions_.below(400'000));
-    crash_soon(fault, cause, {.power = power, .loss = loss}, within);
-  };
+  subscriptions_.push_back(
+      world_.on_promise.subscribe([this](std::size_t machine, Promise promise) {
+        const Cause cause = saw(trigger_of(promise), machine);
+        if (promise == Promise::vote || promise == Promise::image_ask)
+          stall_sometimes(machine, 30, cause);
+        if (promise == Promise::read_round) return pause_in_round(cause);
+        if (promise == Promise::image_ask) return snapshot_in_fetch(cause);
+        const bool vote = promise == Promise::vote;
+        const Fault fault = vote ? Fault::crash_after_vote : Fault::crash_after_ack;
+        if (!wants(fault)) return;
+        if (!reactions_.chance(1, vote ? 6 : 150)) return;
+        const bool power = reactions_.chance(2, 3);
+        const auto loss = static_cast<Loss>(reactions_.below(5));
+        const Duration within(reactions_.below(400'000));
+        crash_soon(fault, cause, {.power = power, .loss = loss}, within);
+      }));
 }
 
 // Terms, cuts of the log and images then meet jobs that were given before them.
@@ -84,18 +85,18 @@ void Nemesis::snapshot_in_fetch(const Cause& cause) {
 
 void Nemesis::react_to_admissions() {
   if (!wants(Fault::crash_admitted)) return;
-  world_.on_admitted = [this](std::size_t machine) {
+  subscriptions_.push_back(world_.on_admitted.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::admitted, machine);
     if (!wants(Fault::crash_admitted) || !reactions_.chance(2, 3)) return;
     if (reactions_.chance(1, 3)) return for_a_while(step_on(Verb::slow_disk, machine), cause);
     const auto loss = static_cast<Loss>(reactions_.below(5));
     const Duration within(reactions_.below(50'000'000));
     crash_soon(Fault::crash_admitted, cause, {.power = true, .loss = loss}, within);
-  };
+  }));
 }
 
 void Nemesis::react_to_leaders() {
-  world_.on_new_leader = [this](std::size_t machine) {
+  subscriptions_.push_back(world_.on_new_leader.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::elected, machine);
     stall_sometimes(reactions_.below(world_.size()), 5, cause);
     // A change asked of a leader that has committed nothing yet is the dangerous one.
@@ -109,12 +110,12 @@ void Nemesis::react_to_leaders() {
     // Long enough to replicate something, short enough to leave it undecided.
     const Duration within(reactions_.below(reactions_.chance(1, 2) ? 5'000'000 : 100'000'000));
     crash_soon(Fault::crash_new_leader, cause, {.power = power, .loss = Loss::all}, within);
-  };
+  }));
 }
 
 void Nemesis::react_to_log_writes() {
   if (!wants(Fault::crash_in_append)) return;
-  world_.on_log_write = [this](std::size_t machine) {
+  subscriptions_.push_back(world_.on_log_write.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::log_write, machine);
     if (!wants(Fault::crash_in_append) || !reactions_.chance(1, 150)) return;
     const auto loss = static_cast<Loss>(reactions_.between(1, 4));
@@ -122,56 +123,59 @@ void Nemesis::react_to_log_writes() {
     // This write is the last thing that the process does.
     count(Fault::crash_in_append);
     crash_in_io(machine, 0, {.power = true, .loss = loss}, restart, cause);
-  };
+  }));
 }
 
 // A fault that comes at a drawn time nearly always meets the log. These meet the next step of a
 // vote, a checkpoint or an installation.
 void Nemesis::react_to_syncs() {
-  world_.on_sync = [this](std::size_t machine, std::string_view file) {
-    const Cause cause = saw(trigger_of_sync(file), machine);
-    const bool ends_checkpoint =
-        file == "db.sqlite" && world_.swarm().refusals.has(Refusal::full_overwrite);
-    // For a moment only: it is tried again before anything else has changed.
-    if (ends_checkpoint && wants(Fault::full_disk) && reactions_.chance(1, 40)) {
-      count(Fault::full_disk);
-      injector_.inject(step_on(Verb::disk_full, machine), cause);
-    }
-    const bool is_rare = file == "vote" || file.starts_with("tmp.image");
-    if (file.contains("log-") || !reactions_.chance(1, is_rare ? 100 : 1'000)) return;
-    constexpr std::array kOfDisks = {Fault::failed_sync, Fault::failed_write, Fault::full_disk};
-    const Fault fault = kOfDisks[reactions_.below(kOfDisks.size())];
-    if (!wants(fault)) return;
-    count(fault);
-    if (fault == Fault::failed_sync) injector_.inject(step_on(Verb::fail_syncs, machine), cause);
-    if (fault == Fault::failed_write) injector_.inject(step_on(Verb::fail_writes, machine), cause);
-    if (fault == Fault::full_disk) for_a_while(step_on(Verb::disk_full, machine), cause);
-  };
+  subscriptions_.push_back(
+      world_.on_sync.subscribe([this](std::size_t machine, std::string_view file) {
+        const Cause cause = saw(trigger_of_sync(file), machine);
+        const bool ends_checkpoint =
+            file == "db.sqlite" && world_.swarm().refusals.has(Refusal::full_overwrite);
+        // For a moment only: it is tried again before anything else has changed.
+        if (ends_checkpoint && wants(Fault::full_disk) && reactions_.chance(1, 40)) {
+          count(Fault::full_disk);
+          injector_.inject(step_on(Verb::disk_full, machine), cause);
+        }
+        const bool is_rare = file == "vote" || file.starts_with("tmp.image");
+        if (file.contains("log-") || !reactions_.chance(1, is_rare ? 100 : 1'000)) return;
+        constexpr std::array kOfDisks = {Fault::failed_sync, Fault::failed_write, Fault::full_disk};
+        const Fault fault = kOfDisks[reactions_.below(kOfDisks.size())];
+        if (!wants(fault)) return;
+        count(fault);
+        if (fault == Fault::failed_sync)
+          injector_.inject(step_on(Verb::fail_syncs, machine), cause);
+        if (fault == Fault::failed_write)
+          injector_.inject(step_on(Verb::fail_writes, machine), cause);
+        if (fault == Fault::full_disk) for_a_while(step_on(Verb::disk_full, machine), cause);
+      }));
 }
 
 // Orders often make several transactions of one batch. What is committed of it when the disk fills
 // up cannot be taken back, and the rest has to wait in memory (sql/vfs/wal_tail.h).
 void Nemesis::react_to_applying() {
   if (!world_.swarm().draws(Act::order)) return;
-  world_.on_wal_write = [this](std::size_t machine) {
+  subscriptions_.push_back(world_.on_wal_write.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::wal_write, machine);
     if (!wants(Fault::full_disk) || !reactions_.chance(1, 300)) return;
     count(Fault::full_disk);
     for_a_while(step_on(Verb::disk_full, machine), cause);
-  };
+  }));
 }
 
 // The steps of taking an image over are few and rare: half of them are cut short.
 void Nemesis::react_to_reopenings() {
   if (!wants(Fault::die_in_job) && !aimed_) return;
-  world_.on_reopen = [this](std::size_t machine) {
+  subscriptions_.push_back(world_.on_reopen.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::reopen, machine);
     if (!wants(Fault::die_in_job) || !reactions_.chance(1, 2)) return;
     const std::uint64_t operations = reactions_.below(60);
     const bool power = reactions_.chance(2, 3);
     const auto loss = static_cast<Loss>(reactions_.below(5));
     crash_in_io(machine, operations, {.power = power, .loss = loss}, {}, cause);
-  };
+  }));
 }
 
 // The leader dies between proposing a stream's commit and responding. A follower that has forwarded
@@ -179,7 +183,7 @@ void Nemesis::react_to_reopenings() {
 void Nemesis::react_to_stream_commits() {
   if (!world_.swarm().hrana_clients || stream_proposals_) return;
   stream_proposals_ = world_.write_oracle().stream_proposals().size();
-  world_.step_watchers.emplace_back([this](const Machine& machine) {
+  world_.on_step.listen([this](const Machine& machine) {
     const auto& proposals = world_.write_oracle().stream_proposals();
     if (std::exchange(stream_proposals_, proposals.size()) == proposals.size()) return;
     if (wants(Fault::clog) && wants(Fault::hand_over) && reactions_.chance(1, 10))

@@ -45,7 +45,7 @@ void World::reopening(Machine& machine, const node::End& reason) {
   if (!is_whole) return;
   trace_.count(Sign::image);
   life.repairs = life.unmended = false;
-  if (on_reopen) on_reopen(number);
+  on_reopen.emit(number);
 }
 
 void World::reopened(Machine& machine, const Status& opened) {

@@ -195,11 +195,13 @@ TEST_F(BelongingDrama, but_half_a_page_and_a_spoilt_first_sector_are_of_a_checkp
                              .headers = {},
                              .body = R"j(["CREATE TABLE in_page_one(v)"])j"}));
   // The checkpoint ends where its manifest is durable, and nothing is copied yet.
-  world->on_sync = [this, syncs = 0](std::size_t, std::string_view file) mutable {
-    if (file == storage::kManifestName && ++syncs == 2) world->crash_in_job(0, 0, {}, seconds(100));
-  };
+  Subscription watching =
+      world->on_sync.subscribe([this, syncs = 0](std::size_t, std::string_view file) mutable {
+        if (file == storage::kManifestName && ++syncs == 2)
+          world->crash_in_job(0, 0, {}, seconds(100));
+      });
   snapshot_everywhere();
-  world->on_sync = nullptr;
+  watching.reset();
   ASSERT_GT(storage::look_at_manifest(disk()).value()->wal_frames, 0u);
   disk().put("db.sqlite", disk().contents("db.sqlite")->replace(0, 512, 512, 'x') + "half");
   world->start_machine(0);

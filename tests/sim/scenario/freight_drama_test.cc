@@ -114,7 +114,7 @@ TEST_F(FreightDrama, a_follower_that_catches_up_is_sent_a_long_entry_once) {
   ASSERT_TRUE(write(leader, 2, 5));
   world->run_for(seconds(5));
   std::uint64_t bytes = 0;
-  world->on_frame = [&bytes](std::string_view frame) { bytes += frame.size(); };
+  world->on_frame.listen([&bytes](std::string_view frame) { bytes += frame.size(); });
   world->machine(leader).stall(env::LaneKind::log, seconds(1));
   world->start_machine(late);
   world->run_for(seconds(8));

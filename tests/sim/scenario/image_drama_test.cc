@@ -292,13 +292,13 @@ TEST_F(ImageDrama, slow_link_carries_each_piece_once) {
   const std::uint64_t before = world->reopenings();
   std::uint64_t bytes = 0;
   int heads = 0;
-  world->on_frame = [&](std::string_view sent) {
+  world->on_frame.listen([&](std::string_view sent) {
     bytes += sent.size();
     const auto frame = wire::decode_frame(sent);
     const auto* reply = std::get_if<wire::ImageReply>(&frame.value().body);
     heads += reply != nullptr && reply->kind != wire::ImageReply::Kind::piece &&
              reply->kind != wire::ImageReply::Kind::same;
-  };
+  });
   world->start_machine(lagging);
   EXPECT_TRUE(until([&] { return world->reopenings() > before; }, seconds(30))) << violation();
   EXPECT_EQ(heads, 1);

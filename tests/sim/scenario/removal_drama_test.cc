@@ -231,13 +231,13 @@ bool RemovalDrama::late_join_brings_it_back(std::size_t believer) {
   EXPECT_TRUE(set_up(*world, seconds(10))) << violation();
   hand_over_to(0);
   std::vector<std::string> asked;
-  world->on_frame = [&](std::string_view bytes) {
+  world->on_frame.listen([&](std::string_view bytes) {
     auto frame = wire::decode_frame(bytes);
     const auto* ask = frame ? std::get_if<wire::JoinAsk>(&frame->body) : nullptr;
     if (ask == nullptr || !ask->fresh) return;
     frame->to = {};
     asked.push_back(wire::encode_frame(*frame));
-  };
+  });
   world->start_machine(3);
   EXPECT_TRUE(until([&] { return is_voter(3) && status(3).ready; }));
   remove(0, 3, false);

@@ -129,10 +129,10 @@ TEST_F(RepairDrama, takes_a_long_batch_in_pieces_and_once) {
   flip_bit(bad, long_one, 1'000'000);
   std::uint64_t bytes = 0;
   std::size_t longest = 0;
-  world->on_frame = [&](std::string_view frame) {
+  world->on_frame.listen([&](std::string_view frame) {
     bytes += frame.size();
     longest = std::max(longest, frame.size());
-  };
+  });
   world->start_machine(bad);
   ASSERT_TRUE(world->machine(bad).repairing());
   EXPECT_TRUE(until([&] { return runs(bad); }, seconds(70))) << violation();

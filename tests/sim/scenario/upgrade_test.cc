@@ -74,9 +74,10 @@ TEST_F(UpgradeScenario, binaries_go_up_and_down_until_the_version_is_raised) {
   EXPECT_EQ(raise(2), "");
   settle();
   unsigned frames_of_version_2 = 0;
-  world->on_frame = [&](std::string_view frame) { frames_of_version_2 += frame[0] == 9 ? 1 : 0; };
+  Subscription watching = world->on_frame.subscribe(
+      [&](std::string_view frame) { frames_of_version_2 += frame[0] == 9 ? 1 : 0; });
   ASSERT_TRUE(set_up(*world, seconds(10))) << violation();
-  world->on_frame = nullptr;
+  watching.reset();
   EXPECT_GT(frames_of_version_2, 0u);
   EXPECT_EQ(raise(2), "");
   EXPECT_EQ(raise(1), "the cluster version is 2 and cannot be lowered");

@@ -229,9 +229,8 @@ class Readiness : public StorageDrama {
     write_many(leader, 50);
     snapshot_everywhere();
     LogIndex committed;  // when it opens again with its image
-    world->on_reopen = [&](std::size_t) {
-      committed = world->machine(leader).node().core().commit();
-    };
+    world->on_reopen.listen(
+        [&](std::size_t) { committed = world->machine(leader).node().core().commit(); });
     bool pinned = false;
     world->network().watch([&](std::size_t, std::string_view bytes) {
       const auto frame = wire::decode_frame(bytes);
