@@ -1,7 +1,7 @@
-# The rooms of the simulator, from the ground up: check, machine, judges, world, clients, run, workload, app,
+# The rooms of the simulator, from the ground up: check, machine, judges, world, clients, features, run, workload, app,
 # serve. check/ is a library of its own, for other programs to judge histories with. NAME_main.cc is the program lockstep-NAME.
 file(GLOB_RECURSE check_sources CONFIGURE_DEPENDS check/*.cc)
-file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS machine/*.cc judges/*.cc world/*.cc clients/*.cc run/*.cc)
+file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS machine/*.cc judges/*.cc world/*.cc clients/*.cc features/*.cc run/*.cc)
 list(FILTER check_sources EXCLUDE REGEX "_main\\.cc$")
 list(FILTER sim_sources EXCLUDE REGEX "_main\\.cc$")
 

@@ -11,8 +11,8 @@ BEGIN {
   floor["client"] = 6; floor["tls"] = 6
   # The rooms of sim/. Other programs judge with check/, which therefore knows nothing but base/.
   sim_floor["check"] = 0; sim_floor["machine"] = 1; sim_floor["judges"] = 2; sim_floor["world"] = 3
-  sim_floor["clients"] = 4; sim_floor["run"] = 5; sim_floor["workload"] = 6; sim_floor["app"] = 7
-  sim_floor["serve"] = 8
+  sim_floor["clients"] = 4; sim_floor["features"] = 5; sim_floor["run"] = 6; sim_floor["workload"] = 7
+  sim_floor["app"] = 8; sim_floor["serve"] = 9
 
   # What must not be named below host/ nor in sim/, and why. The left side is a regular
   # expression for code without comments and strings.

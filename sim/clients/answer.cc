@@ -1,7 +1,6 @@
 #include "sim/clients/answer.h"
-#include "node/write/write.h"
+#include "sim/judges/errors.h"
 #include "sim/machine/util/excluded.h"
-#include "sql/database.h"
 
 #include <algorithm>
 #include <boost/json.hpp>
@@ -12,13 +11,6 @@ namespace lockstep::sim {
 namespace {
 
 namespace json = boost::json;
-
-// In an envelope (status 200) only these promise "certainly not executed"
-// (docs/guide/consistency.md).
-bool is_certain(std::string_view error) {
-  return error == "leader not found" || error.ends_with("(-write-timeout) and was rolled back") ||
-         error == node::write_cancelled().text;
-}
 
 check::Value cell_text(const json::value& cell) {
   if (cell.is_null()) return std::nullopt;
@@ -55,7 +47,9 @@ void read_body(std::string_view body, Answer& answer) {
   const json::object& object = parsed.get_object();
   if (const auto* error = object.if_contains("error"); error != nullptr && error->is_string()) {
     answer.error = std::string(error->get_string());
-    answer.outcome = is_certain(answer.error) ? check::Outcome::fail : check::Outcome::info;
+    answer.outcome = effect_of_request_error(answer.error) == ErrorEffect::none
+                         ? check::Outcome::fail
+                         : check::Outcome::info;
     return;
   }
   if (const auto* index = object.if_contains("raft_index"); index != nullptr) {
@@ -75,7 +69,8 @@ void read_body(std::string_view body, Answer& answer) {
                                  ? read_statement(each.get_object())
                                  : StatementAnswer{.error = "not an object", .rows = {}});
   }
-  answer.outcome = check::Outcome::ok;
+  const bool gave_way = std::ranges::any_of(answer.results, is_load_error, &StatementAnswer::error);
+  answer.outcome = gave_way ? check::Outcome::fail : check::Outcome::ok;
 }
 
 // The rows of a table in a dump: numbers alone, each row a line.
@@ -135,11 +130,8 @@ Answer read_answer(const Exchange& exchange) {
     return answer;
   }
   answer.error = response.body;
-  // 408 is a wait that ended, not a refusal.
-  const bool refused = response.status >= 400 && response.status < 500 && response.status != 408;
-  const bool certain =
-      response.status == 503 && response.body.find("may or may not") == std::string::npos;
-  if (refused || certain) answer.outcome = check::Outcome::fail;
+  if (effect_of_status(response.status, response.body) == ErrorEffect::none)
+    answer.outcome = check::Outcome::fail;
   return answer;
 }
 
@@ -162,16 +154,6 @@ void take_lack_of_room_for_failure(Answer& answer) {
 
 void take_db_timeout_for_failure(Answer& answer) {
   if (says(answer, "execute timeout")) answer.outcome = check::Outcome::fail;
-}
-
-void take_interruption_for_failure(Answer& answer) {
-  if (says(answer, sql::kReadInterrupted) && excluded("reads interrupted to reset the WAL"))
-    answer.outcome = check::Outcome::fail;
-}
-
-void take_lack_of_memory_for_failure(Answer& answer) {
-  if (says(answer, sql::kNoShare) && excluded("reads refused under memory pressure"))
-    answer.outcome = check::Outcome::fail;
 }
 
 std::string answering_node(const Exchange& exchange, const std::string& asked) {

@@ -32,7 +32,7 @@ struct Answer {
 std::optional<std::int64_t> to_integer(const check::Value& cell);
 
 // Never fails: what cannot be read is an answer with outcome info and an error. A 200 whose
-// statements failed has outcome ok; look at the statements.
+// statements failed has outcome ok, unless a read gave way to other work; look at the statements.
 Answer read_answer(const Exchange& exchange);
 
 // For each statement its error, or else its result as compact JSON. Precondition: the body is that
@@ -44,13 +44,6 @@ std::vector<std::string> results_in(const std::string& body);
 void take_lack_of_room_for_failure(Answer& answer);
 // For a write with a db_timeout that has one statement or is a transaction.
 void take_db_timeout_for_failure(Answer& answer);
-
-// In a world where the write-ahead file has little room: a read that was ended for it has told
-// nothing.
-void take_interruption_for_failure(Answer& answer);
-
-// In a world where memory is scarce, likewise of a read that got none.
-void take_lack_of_memory_for_failure(Answer& answer);
 
 // The node that was asked, if it answered from its own state; "" if the answer came from another
 // one (a SELECT that does not prepare here passes for a write and is forwarded).

@@ -231,19 +231,7 @@ std::optional<Operation::Retry> Client::next_retry(const Call& call) {
 void Client::answered(Call call, const Exchange& exchange) {
   Answer answer = read_answer(exchange);
   if (world_.swarm().draws(Fault::full_disk)) take_lack_of_room_for_failure(answer);
-  if (world_.swarm().node.wal_bytes_max < node::NodeOptions().wal_bytes_max)
-    take_interruption_for_failure(answer);
-  // The leader cancels a forwarded read if the forwarding node is silent for this timeout. When the
-  // timeout is short, a few lost heartbeats are enough, and the client may still be waiting.
-  if (world_.swarm().tunables.contains("forward_sender_timeout") && is_read(call.task.act) &&
-      std::ranges::any_of(
-          answer.results,
-          [](const StatementAnswer& each) { return each.error == sql::kReadInterrupted; }) &&
-      answering_node(exchange, world_.machine(call.task.machine).name()).empty() &&
-      answer.outcome == check::Outcome::ok && excluded("forwarded reads of a silent follower"))
-    answer.outcome = check::Outcome::fail;
   if (call.task.db_timeout > Duration::zero()) take_db_timeout_for_failure(answer);
-  if (world_.swarm().scarcity) take_lack_of_memory_for_failure(answer);
   // What is refused now may have been carried out when it was sent before.
   if (call.may_have_happened && answer.outcome == check::Outcome::fail)
     answer.outcome = check::Outcome::info;

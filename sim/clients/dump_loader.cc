@@ -100,11 +100,9 @@ void DumpLoader::read() {
 }
 
 void DumpLoader::judge_read(const Exchange& exchange, bool is_linearizable) {
-  Answer answer = read_answer(exchange);
-  take_interruption_for_failure(answer);
+  const Answer answer = read_answer(exchange);
   if (answer.outcome != check::Outcome::ok || answer.results.size() != 1) return;
   const StatementAnswer& result = answer.results.front();
-  if (result.error.starts_with("server busy")) return;
   Violations& violations = world_.violations();
   violations.judged(kPartialDump);
   std::int64_t dump = 0;

@@ -93,6 +93,7 @@ void ClientLink::answered(std::uint64_t id, api::Response response) {
                        "the handler sent a second response to " + served->second.target);
     return;
   }
+  on_response.emit(served->second.machine, served->second.target, response);
   Exchange exchange{
       .fate = Fate::answered, .response = std::move(response), .start = served->second.start};
   // The licence notices depend on how the program is linked, and the hash must not.

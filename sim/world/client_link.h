@@ -9,12 +9,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "api/handler.h"
 #include "base/rng.h"
 #include "sim/judges/violation.h"
 #include "sim/machine/machine.h"
+#include "sim/world/signal.h"
 
 namespace lockstep::sim {
 
@@ -60,6 +62,8 @@ class ClientLink {
 
   // May complete each request before it is sent.
   std::function<void(api::Request&)> on_send;
+  // Called with the machine and the request's target when a node responds.
+  Signal<std::size_t, std::string_view, const api::Response&> on_response;
 
  private:
   struct Call {

@@ -140,7 +140,6 @@ Transcript::Options transcript_options_of(const Swarm& swarm) {
       .limits = swarm.node.streams,
       .disks_fill = swarm.draws(Fault::full_disk),
       .memory_is_scarce = swarm.scarcity.has_value(),
-      .wal_is_small = swarm.node.wal_bytes_max < node::NodeOptions().wal_bytes_max,
       .responses_are_short = varied_size(swarm, "hrana_response_bytes_max").has_value(),
       .stored_responses_are_short = varied_size(swarm, "stored_response_bytes_max").has_value(),
       .records_share_little_memory = varied_size(swarm, "all_recorded_bytes_max").has_value(),

@@ -13,8 +13,7 @@ void Client::begin_interactive(const Task& task) {
       task, InteractiveTransaction::Options{.nodes = world_.size(),
                                             .timeout = swarm.client_timeout,
                                             .idle_limit = swarm.node.streams.idle_timeout,
-                                            .disks_fill = swarm.draws(Fault::full_disk),
-                                            .memory_is_scarce = swarm.scarcity.has_value()});
+                                            .disks_fill = swarm.draws(Fault::full_disk)});
   interactive_called_ = world_.now().time_since_epoch().count();
   if (world_.trace().enabled()) trace_invoke(world_.trace(), process_, task);
   continue_interactive();

@@ -1,4 +1,5 @@
 #include "sim/clients/interactive/interactive_transaction.h"
+#include "sim/judges/errors.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -23,11 +24,6 @@ constexpr Rule kUnexpected{"unexpected response"};
 constexpr Rule kStateRule{"stream state lost or shared"};
 constexpr Rule kContinuedRule{"aborted transaction continued"};
 constexpr Rule kTotalRule{"bank total changed"};
-
-bool says_rolled_back(const HranaError& error) {
-  return error.code == "SQLITE_BUSY_SNAPSHOT" || error.code == "TRANSACTION_TIMEOUT" ||
-         error.code == "TRANSACTION_ABORTED" || error.code == "STREAM_EXPIRED";
-}
 
 }  // namespace
 
@@ -102,10 +98,8 @@ void InteractiveTransaction::receive(const Exchange& exchange) {
 bool InteractiveTransaction::is_expected(const HranaError& error) const {
   const std::string& code = error.code;
   if (code == "SQLITE_FULL") return options_.disks_fill;
-  if (code == "SQLITE_NOMEM") return options_.memory_is_scarce;
   if (code == "SQLITE_CONSTRAINT") return task_.act == Act::interactive_bank;  // An overdraft.
-  return says_rolled_back(error) || code == "SQLITE_BUSY" || code == "UNAVAILABLE" ||
-         code == "OUTCOME_UNKNOWN";
+  return is_rollback_error(code) || is_transient_error(code);
 }
 
 void InteractiveTransaction::on_reply(const HranaReply& reply, bool is_whole_request_error) {
@@ -144,9 +138,9 @@ void InteractiveTransaction::on_reply(const HranaReply& reply, bool is_whole_req
     return on_commit_failed(error.code == "OUTCOME_UNKNOWN");
   }
   baton_ = reply.baton;
-  phase_ = baton_.empty()                          ? Phase::over
-           : has_begun_ && says_rolled_back(error) ? Phase::probe
-                                                   : Phase::rollback;
+  phase_ = baton_.empty()                                ? Phase::over
+           : has_begun_ && is_rollback_error(error.code) ? Phase::probe
+                                                         : Phase::rollback;
 }
 
 void InteractiveTransaction::on_results(const HranaReply& reply) {

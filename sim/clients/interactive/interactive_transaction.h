@@ -27,7 +27,6 @@ class InteractiveTransaction {
     Duration timeout{};     // Of one request.
     Duration idle_limit{};  // -transaction-idle-timeout of the nodes.
     bool disks_fill = false;
-    bool memory_is_scarce = false;
   };
   struct Send {
     api::Request request;

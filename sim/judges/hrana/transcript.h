@@ -30,7 +30,6 @@ class Transcript {
     node::StreamOptions limits;
     bool disks_fill = false;
     bool memory_is_scarce = false;
-    bool wal_is_small = false;
     // The rest follows from the tunables of the run. The defaults are those of the manual.
     bool responses_are_short = false;
     bool stored_responses_are_short = false;

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/duration.h"
+#include "sim/judges/errors.h"
 #include "sim/judges/hrana/transcript.h"
 #include "sim/machine/util/excluded.h"
 
@@ -31,7 +32,7 @@ std::size_t record_bytes_max(const Statement& statement) {
 
 bool Transcript::is_expected_request_error(const std::string& code) const {
   const bool has_key = !call_.key.empty();
-  if (code == "UNAVAILABLE" || code == "OUTCOME_UNKNOWN") return excluded("retryable Hrana errors");
+  if (is_transient_error(code)) return true;
   if (code == "INVALID_REQUEST") return call_.flaw == Flaw::invalid_body;
   if (code == "REQUEST_TOO_LARGE")
     return call_.flaw == Flaw::invalid_body || call_.excess != Excess::none;
@@ -170,14 +171,9 @@ void Transcript::check_timeout(const Statement& statement, const Outcome& error)
 void Transcript::check_resource_error(const Statement& statement, const Outcome& error) {
   violations_.judged(kErrorCauseRule);
   const std::string& code = error.code;
-  if (code == "SQLITE_BUSY" && excluded("retryable Hrana errors")) return;
+  if (is_transient_error(code)) return;
   if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short) return;
-  const bool has_cause =
-      code == "SQLITE_FULL" ? options_.disks_fill
-      : code == "SQLITE_INTERRUPT"
-          ? options_.wal_is_small && excluded("reads interrupted to reset the WAL")
-          : options_.memory_is_scarce && excluded("reads refused under memory pressure");
-  if (!has_cause)
+  if (code != "SQLITE_FULL" || !options_.disks_fill)
     report(kErrorCauseRule, fmt::format("{} failed with {}, but the run injects no such fault",
                                         statement.text(), error.text()));
 }

@@ -58,6 +58,8 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
 }
 
 void Workloads::start(std::string_view name, TimePoint until) {
+  for (const auto& feature : features_)
+    if (feature->workload() == name) return feature->start(world_, until);
   if (name == kInvalidRestores) return loader_.start(until);
   if (name == kAdminRequests) return admin_client_.start(until);
   if (name == kLeaderTransfers) return admin_client_.start_transfers(until);
@@ -71,6 +73,13 @@ void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kSessionClients) return start_session_clients(world_, until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);
+}
+
+void Workloads::finish() {
+  for (const auto& check : world_.final_checks)
+    if (!world_.violations().any()) check();
+  for (const auto& feature : features_)
+    if (!world_.violations().any()) feature->finish(world_);
 }
 
 }  // namespace lockstep::sim

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <span>
 #include <string_view>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "sim/clients/hrana/program_workload.h"
 #include "sim/clients/key_sender.h"
 #include "sim/clients/loader.h"
+#include "sim/features/features.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -31,12 +33,16 @@ class Workloads {
         hrana_clients_(world),
         programs_(world),
         change_client_(world),
-        probe_(world) {}
+        probe_(world) {
+    for (const auto& feature : features_) feature->attach(world);
+  }
 
   static std::span<const std::string_view> names();
   static std::vector<std::string_view> wanted_by(std::uint64_t seed, const Swarm& swarm);
   // At most once for each of names(). The workload begins no request after `until`.
   void start(std::string_view name, TimePoint until);
+  // The final checks of the workloads and features, up to the first violation.
+  void finish();
 
  private:
   World& world_;
@@ -48,6 +54,7 @@ class Workloads {
   ProgramWorkload programs_;
   ChangeClient change_client_;
   AvailabilityProbe probe_;
+  std::vector<std::unique_ptr<Feature>> features_ = make_features();
 };
 
 }  // namespace lockstep::sim

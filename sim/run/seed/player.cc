@@ -87,7 +87,7 @@ class Player {
       if (user_clients_)
         user_clients_->finish();
       else
-        finish_run(world_, record_, is_set_up, report);
+        finish_run(world_, workloads_, record_, is_set_up, report);
     }
     report.counts = record_.counts;
     report.strikes = faults_;

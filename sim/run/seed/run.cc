@@ -152,7 +152,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
     record_marker(recorder, Verb::heal);
     world.heal();
     world.run_until([&clients] { return all_idle(clients); }, idle_bound(world.swarm(), kLoadMax));
-    finish_run(world, record, is_set_up, report);
+    finish_run(world, workloads, record, is_set_up, report);
   }
   if (options.record) options.record(final_record(world, record, clients));
   report.counts = record.counts;
@@ -168,12 +168,12 @@ bool form_cluster(World& world) {
   return set_up(world, kFormBound);
 }
 
-void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report) {
+void finish_run(World& world, Workloads& workloads, Record& record, bool is_set_up,
+                SeedReport& report) {
   run_finale(world, record, is_set_up);
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
   if (!world.violations().any()) run_stop_drill(world);
-  for (const auto& check : world.final_checks)
-    if (!world.violations().any()) check();
+  workloads.finish();
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
   if (world.swarm().admin.imports && !world.violations().any()) run_imports(world);
   if (!world.violations().any()) world.archive().finish();

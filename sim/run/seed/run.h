@@ -19,6 +19,7 @@ namespace lockstep::sim {
 
 class Nemesis;
 class PlanRecorder;
+class Workloads;
 class World;
 
 // Access to a run from outside its steps, such as after a failed CHECK.
@@ -88,7 +89,8 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options);
 // and its tables. False: not in time, which is legal.
 bool form_cluster(World& world);
 // After World::heal(), once the clients are idle: the final checks.
-void finish_run(World& world, Record& record, bool is_set_up, SeedReport& report);
+void finish_run(World& world, Workloads& workloads, Record& record, bool is_set_up,
+                SeedReport& report);
 // Once, when the run is over: fills in what these know.
 void complete_report(World& world, SeedReport& report);
 void complete_report(World& world, Nemesis& nemesis, SeedReport& report);

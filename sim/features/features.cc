@@ -1,0 +1,13 @@
+#include "sim/features/features.h"
+
+#include "sim/features/response_check.h"
+
+namespace lockstep::sim {
+
+std::vector<std::unique_ptr<Feature>> make_features() {
+  std::vector<std::unique_ptr<Feature>> features;
+  features.push_back(std::make_unique<ResponseCheck>());
+  return features;
+}
+
+}  // namespace lockstep::sim

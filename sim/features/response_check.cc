@@ -1,0 +1,40 @@
+#include "sim/features/response_check.h"
+
+#include <fmt/format.h>
+
+#include "sim/clients/admin/probe.h"
+#include "sim/judges/errors.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+std::string objection_to_response(std::string_view target, const api::Response& response) {
+  if (response.status < 400) return "";
+  const std::string_view path = target.substr(0, target.find('?'));
+  if (path == "/db/execute" || path == "/db/query" || path == "/db/request")
+    return effect_of_status(response.status, response.body) ? "" : "the manual lacks this status";
+  if (path != "/v2/pipeline" && path != "/v3/pipeline" && path != "/v3/cursor") return "";
+  const std::string code = JsonCheck(response.body).at("/code");
+  if (!is_documented_failure(code, response.status))
+    return "the manual has no such code with this status";
+  const HranaErrorRow* const row = find_hrana_error(code);
+  if (row != nullptr && row->effect == ErrorEffect::none &&
+      effect_of_request_error(response.body) == ErrorEffect::unknown)
+    return "the code promises that it had no effect, and the message does not";
+  return "";
+}
+
+void ResponseCheck::attach(World& world) {
+  world.clients().on_response.listen(
+      [&world](std::size_t machine, std::string_view target, const api::Response& response) {
+        world.violations().judged("unexpected response");
+        const std::string objection = objection_to_response(target, response);
+        if (objection.empty()) return;
+        world.violations().report(world.now(), "unexpected response",
+                                  fmt::format("{} failed a request for {:.100}, but {}: {} {:.300}",
+                                              world.machine(machine).name(), target, objection,
+                                              response.status, response.body));
+      });
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,21 @@
+// Checks every failed SQL request of every client against the table of errors, also if the response
+// is then lost.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "api/http/message.h"
+#include "sim/features/feature.h"
+
+namespace lockstep::sim {
+
+// Returns what is wrong with the response to a request for `target`, or "".
+std::string objection_to_response(std::string_view target, const api::Response& response);
+
+class ResponseCheck final : public Feature {
+ public:
+  void attach(World& world) override;
+};
+
+}  // namespace lockstep::sim
