@@ -1,5 +1,6 @@
 #include "sim/features/features.h"
 
+#include "sim/features/drills.h"
 #include "sim/features/response_check.h"
 
 namespace lockstep::sim {
@@ -7,6 +8,7 @@ namespace lockstep::sim {
 std::vector<std::unique_ptr<Feature>> make_features() {
   std::vector<std::unique_ptr<Feature>> features;
   features.push_back(std::make_unique<ResponseCheck>());
+  features.push_back(std::make_unique<Drills>());
   return features;
 }
 

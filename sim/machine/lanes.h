@@ -4,6 +4,7 @@
 // disk died inside a job (SimDisk::crash_after), the process dies with it and done never runs.
 #pragma once
 
+#include <algorithm>
 #include <deque>
 #include <functional>
 #include <map>
@@ -36,6 +37,11 @@ class SimLanes final : public env::Lanes {
     std::function<Duration()> take_disk_time;
     // Asked after each work: has the disk died? If so the process is dead already.
     std::function<bool()> died;
+
+    void limit_pauses(Duration most) {
+      pause_max = std::min(pause_max, most);
+      statement_pause_max = std::min(statement_pause_max, most);
+    }
   };
   // `queue` and `trace` outlive it; it is destroyed only when `gate` was killed.
   SimLanes(EventQueue& queue, Trace& trace, std::shared_ptr<Gate> gate, Rng rng, Options options);
@@ -48,6 +54,7 @@ class SimLanes final : public env::Lanes {
   void stall(env::LaneKind kind, TimePoint until) { stalled_[kind] = until; }
   // Stalls the apply lane until the next call with `held` false.
   void hold_applier(bool held);
+  void limit_pauses(Duration most) { options_.limit_pauses(most); }
   // Inside a job, before an operation of its disk.
   void may_pause();
   // For DatabaseOptions::yield_in_write. Does nothing outside a job of an execute lane.

@@ -138,6 +138,11 @@ class Machine final : private api::SupervisorHost {
   void pause();
   void resume();
   void stall(env::LaneKind lane, Duration span);
+  // From now on, no worker of this or a later process is preempted for longer.
+  void limit_worker_pauses(Duration most) {
+    options_.lanes.limit_pauses(most);
+    if (has_workers()) process_->runtime->sim_lanes->limit_pauses(most);
+  }
   // See SimLanes::hold_applier(). It ends with the incarnation.
   void hold_applier(bool held) {
     if (has_workers()) process_->runtime->sim_lanes->hold_applier(held);

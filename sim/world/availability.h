@@ -20,7 +20,7 @@ inline constexpr int kBalancerFailures = 2;
 inline constexpr Duration kBalancerInterval = milliseconds(150);
 inline constexpr Duration kBalancerDelay = kBalancerFailures * kBalancerInterval + milliseconds(50);
 
-// The configuration of a seed of a sweep: that of draw_swarm(), or of an availability seed.
+// The configuration of a safety seed, from draw_swarm(), or of a service seed.
 Swarm draw_seed_swarm(std::uint64_t seed);
 
 // The machine that gets the faults of Disturbed::follower. The first one leads in such a seed.

@@ -11,13 +11,7 @@
 #include "api/backup/backup_names.h"
 #include "sim/judges/admin/upload_oracle.h"
 #include "sim/judges/committed_log.h"
-#include "sim/world/archive.h"
-#include "sim/world/backup/archive_drills.h"
-#include "sim/world/backup/choice_drills.h"
-#include "sim/world/backup/key_drill.h"
 #include "sim/world/backup/recovery_drill.h"
-#include "sim/world/backup/restore_drills.h"
-#include "sim/world/backup/upload_drills.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -32,16 +26,6 @@ api::BackupOptions draw_backup_options(Rng rng) {
   return {.key = kBackupKey,
           .interval = milliseconds(rng.between(500, 4'000)),
           .vacuum = rng.chance(1, 6)};
-}
-
-// Runs each drill in half of the seeds. A drill provokes its situation nearly every time.
-void run_some(const BackupSite& site, const Rng& rng,
-              std::initializer_list<void (*)(const BackupSite&, Rng)> drills) {
-  std::uint64_t number = 0;
-  for (const auto drill : drills) {
-    Rng own = rng.derive("drill", number++);
-    if (own.chance(1, 2) && !site.violations.any()) drill(site, own);
-  }
 }
 
 }  // namespace
@@ -84,15 +68,6 @@ class SimBackups::Run {
     bucket_.on_upload = nullptr;
     if (!world_.violations().any()) judge_uploads();
     if (tables && !world_.violations().any()) lose_cluster(*tables);
-  }
-
-  void run_side_drills() {
-    run_some(site_, rng_.derive("side drills"),
-             {run_key_drill, run_shared_backup_drill,
-              [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, true); },
-              [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, false); },
-              run_schedule_drill, run_deposed_leader_drill, run_unusable_backup_drill,
-              run_restore_race_drill, run_old_disks_drill, run_repeated_term_drill});
   }
 
  private:
@@ -301,14 +276,6 @@ void SimBackups::set_faulty(bool faulty) {
 
 void SimBackups::finish() {
   if (run_) run_->finish();
-  if (run_ && !world_.violations().any()) run_->run_side_drills();
-  SimStore* const archive = world_.archive().store();
-  if (archive == nullptr || world_.violations().any()) return;
-  run_some(
-      {world_.queue(), world_.trace(), world_.violations(), *archive, calm_swarm().node},
-      world_.rng().derive("archive drills"),
-      {run_staging_drill, run_backlog_drill, run_gap_drill, run_resumed_base_drill,
-       run_damage_drill, run_retention_drill, run_forked_history_drill, run_restore_point_drill});
 }
 
 }  // namespace lockstep::sim

@@ -23,8 +23,7 @@ class SimBackups {
   void configure(std::size_t machine, node::NodeOptions& options);
   void set_faulty(bool faulty);
   // Requires that the backup catches up, also after a deletion and a replacement. Then it kills
-  // every node for good, and runs a RecoveryDrill. It also runs some of the drills in backup/, for
-  // backups and for the archive. Precondition: the faults have ended.
+  // every node for good, and runs a RecoveryDrill. Precondition: the faults have ended.
   void finish();
 
  private:

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -54,6 +55,7 @@ void ClientLink::send(std::size_t machine, api::Request request, Duration timeou
                  {"target", request.target},
                  {"text", abbreviate(request.body, kTracedBodyBytes)}});
   if (lost) return trace_.count(Sign::lost_request);
+  last_arrival_ = std::max(last_arrival_, queue_.now() + delay);
   queue_.after(delay, [this, id, machine, request = std::move(request),
                        witness = std::move(witness)]() mutable {
     arrive(id, machine, std::move(request), std::move(witness));

@@ -56,6 +56,8 @@ class ClientLink {
   void set_options(Options options) { options_ = options; }
   void reseed(std::uint64_t salt) { rng_ = rng_.derive("reseed", salt); }
   [[nodiscard]] std::uint64_t requests_sent() const { return last_id_; }
+  // No request that has been sent arrives later, even if its client has given up.
+  [[nodiscard]] TimePoint last_arrival() const { return last_arrival_; }
 
   // A request that waits at a running, unpaused process for longer than `bound`: one line about it.
   [[nodiscard]] std::optional<std::string> overdue(Duration bound) const;
@@ -91,6 +93,7 @@ class ClientLink {
   Rng rng_;
   Options options_;
   std::uint64_t last_id_ = 0;
+  TimePoint last_arrival_{};
   std::map<std::uint64_t, Call> calls_;
   std::map<std::uint64_t, AtServer> at_server_;
 };

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -113,6 +114,9 @@ enum class Disturbed : std::uint8_t {
   rolling_restart
 };
 
+// What a run may demand of the cluster. See docs/testing/simulator.md.
+enum class SeedKind : std::uint8_t { safety, service, drill };
+
 struct Swarm {
   Disturbed disturbed = Disturbed::anything;
   // See sim/world/discovery.h.
@@ -134,7 +138,7 @@ struct Swarm {
     bool imports = false;  // After the faults.
   } admin;
   api::LifeOptions life;
-  bool stop_drill = false;  // See sim/run/life/stop_drill.h.
+  std::set<std::string, std::less<>> drills;  // See sim/features/drills.h.
   // See sim/world/changes.h.
   struct Changes {
     bool enabled = false;
@@ -218,6 +222,10 @@ struct Swarm {
   std::map<std::string, std::int64_t, std::less<>> tunables;
 
   [[nodiscard]] std::size_t machines() const { return nodes + (learner ? 1 : 0); }
+  [[nodiscard]] SeedKind kind() const {
+    if (!drills.empty()) return SeedKind::drill;
+    return disturbed == Disturbed::anything ? SeedKind::safety : SeedKind::service;
+  }
   [[nodiscard]] bool any_fault() const;
   [[nodiscard]] std::string http_address(std::size_t machine) const {
     return http_addresses.empty() ? "n" + std::to_string(machine + 1) + ":4001"
@@ -228,7 +236,7 @@ struct Swarm {
 // The defaults of a scripted drama: three nodes, a fast and faultless world.
 Swarm calm_swarm();
 Swarm draw_swarm(Rng rng);
-// The part of draw_swarm() that sets Swarm::life and Swarm::stop_drill.
+// The part of draw_swarm() that sets Swarm::life.
 void draw_life(Rng rng, Swarm& swarm);
 // Applies the limits that a swarm with Act::any needs.
 void limit_generated_sql(Swarm& swarm);

@@ -172,7 +172,7 @@ void World::add_machine(std::size_t number) {
 }
 
 node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) const {
-  node::NodeOptions options = swarm_.node;
+  node::NodeOptions options = node_limits_;
   const std::string name = machine_name(number);
   options.self = NodeId{name};
   options.raft_addr = machines_[number]->raft_address();

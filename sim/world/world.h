@@ -152,6 +152,8 @@ class World final : public MachineHost {
   // Refuses to start for good, because its disk rotted.
   [[nodiscard]] bool is_lost(std::size_t number) const { return lives_[number].lost; }
   [[nodiscard]] const Swarm& swarm() const { return swarm_; }
+  // The options with which nodes start. They are Swarm::node until the recovery changes them.
+  [[nodiscard]] node::NodeOptions& node_limits() { return node_limits_; }
   [[nodiscard]] RunInstruments& instruments() { return instruments_; }
   [[nodiscard]] const Rng& rng() const { return rng_; }
   [[nodiscard]] EventQueue& queue() { return queue_; }
@@ -296,6 +298,7 @@ class World final : public MachineHost {
   void check_stopped_after_failed_sync(std::size_t machine, std::uint64_t start);
 
   Swarm swarm_;
+  node::NodeOptions node_limits_ = swarm_.node;
   RunInstruments instruments_{swarm_};  // Outlives everything that runs the product's code.
   Rng rng_;
   Rng late_frames_;

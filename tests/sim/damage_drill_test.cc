@@ -1,5 +1,5 @@
 // A voter whose last log batch is damaged loses no acknowledged write, however it went down.
-#include "sim/run/life/damage_drill.h"
+#include "sim/features/lifecycle/damage_drill.h"
 
 #include "sim/machine/disk/log_layout.h"
 #include "tests/sim/support/member_drama.h"

@@ -212,8 +212,11 @@ void watch_statistics(World& world) {
   });
 }
 
-void run_statistics_drill(World& world) {
+void inspect_all_statistics(World& world) {
   for (std::size_t i = 0; i < world.size(); ++i) inspect_statistics(world, i);
+}
+
+void run_statistics_drill(World& world) {
   Rng rng = world.rng().derive("statistics drill");
   const std::size_t via = rng.below(world.size());
   const std::optional<std::size_t> leader = world.leader();

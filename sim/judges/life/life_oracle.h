@@ -3,8 +3,9 @@
 // Under any faults, a graceful stop gives up a step only after that step's time limit, and ends
 // within the sum of the limits. A removed node stops if it is told to, raft/peers.json is renamed
 // just when its recovery is committed, and a damaged database is repaired before it serves again.
-// The oracle also records which queued writes each process owes. sim/run/life/stop_drill.h checks
-// that a stop in a healthy cluster needs none of its limits.
+// The oracle also records which queued writes each process owes.
+// sim/features/lifecycle/stop_drill.h checks that a stop in a healthy cluster needs none of its
+// limits.
 #pragma once
 
 #include <cstddef>

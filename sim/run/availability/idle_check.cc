@@ -73,7 +73,7 @@ std::string left_on_disk(Machine& machine, LogIndex first_index) {
 }
 
 std::string left_without_snapshot(World& world, Machine& machine) {
-  const Swarm& swarm = world.swarm();
+  const node::NodeOptions& limits = world.node_limits();
   const node::Node& node = machine.node();
   static_assert(excluded("a node's account of its resources"));
   const node::NodeStatus status = node.status();
@@ -82,10 +82,10 @@ std::string left_without_snapshot(World& world, Machine& machine) {
   for (const auto& requests : {node.writes(), node.slow_reads()})
     if (!requests.empty())
       return fmt::format("the request {:.100} is listed", requests.front().sql);
-  if (status.wal_bytes >= swarm.node.wal_bytes_max)
+  if (status.wal_bytes >= limits.wal_bytes_max)
     return fmt::format("the WAL has {} bytes, and its limit is {}", status.wal_bytes,
-                       swarm.node.wal_bytes_max);
-  if (status.applied >= status.durable + swarm.node.durable_point_entries)
+                       limits.wal_bytes_max);
+  if (status.applied >= status.durable + limits.durable_point_entries)
     return fmt::format("index {} is applied, but the newest snapshot is at index {}",
                        status.applied.value, status.durable.value);
   const std::string on_disk = left_on_disk(machine, status.first_index);

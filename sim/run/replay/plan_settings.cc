@@ -12,6 +12,7 @@
 
 #include "base/check.h"
 #include "sim/check/history/printable.h"
+#include "sim/features/drills.h"
 #include "sim/run/replay/operations.h"
 #include "sim/run/replay/setting_conflicts.h"
 #include "sim/run/replay/workloads.h"
@@ -121,13 +122,15 @@ class Settings {
     flag("stop_when_removed", s.life.stop_when_removed);
     flag("stop_transfers_leadership", s.life.step_down);
     time("shutdown_delay", s.life.shutdown_delay);
-    flag("stop_drill", s.stop_drill);
-    // The drills at the end of a run take place if the swarm has any fault.
-    add(
-        "final_drills", 0, 1, [&s] { return s.any_fault(); },
-        [&kills = fault(Fault::kill)](std::int64_t value) {
-          kills = static_cast<unsigned>(value);
-        });
+    for (const std::string_view name : drill_names())
+      add(
+          name, 0, 1, [&s, name] { return s.drills.contains(name); },
+          [&s, name](std::int64_t value) {
+            s.drills.erase(std::string(name));
+            if (value != 0) s.drills.emplace(name);
+          });
+    // Plans of 0.4.0 have this setting. It names no drill, so they are safety runs.
+    add("final_drills", 0, 1, [] { return 0; }, [](std::int64_t) {});
     flag("check_reopening", s.reopens);
     flag("check_power_loss", s.tries_power_losses);
   }

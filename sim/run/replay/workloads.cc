@@ -45,7 +45,7 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
   if (has_program_workload(seed, swarm)) wanted.push_back(kPrograms);
   if (swarm.changes.enabled) wanted.push_back(kChangeFeed);
   if (swarm.disturbed != Disturbed::anything) wanted.push_back(kAvailabilityProbe);
-  if (swarm.draws(Act::queue) && swarm.disturbed == Disturbed::anything && !swarm.stop_drill &&
+  if (swarm.draws(Act::queue) && swarm.disturbed == Disturbed::anything &&
       Rng(seed).derive("queue cancellations").chance(1, 4))
     wanted.push_back(kQueueCancellations);
   const bool forwards =

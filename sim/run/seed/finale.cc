@@ -114,22 +114,6 @@ std::string first_difference(const Tables& a, const Tables& b) {
   return "equal";
 }
 
-// The webhook and the change feeds still read after the clients have stopped. They can fill a short
-// read queue (pending_reads_max may be 2), for example while a WAL drain holds them. The node then
-// rightly refuses other reads, but not for longer than kAnswerBound.
-std::optional<api::Response> dump_when_admitted(World& world, std::size_t machine,
-                                                const char* sql) {
-  const TimePoint end = world.now() + kAnswerBound;
-  while (true) {
-    // A job may pause for a tenth of a second at each page, and long rows have hundreds.
-    auto response = world.ask(machine, dump_request(sql, check::Level::none), kConvergeBound);
-    const bool is_queue_full = response && response->status == 503 &&
-                               response->body.contains("too many reads are waiting");
-    if (!is_queue_full || world.now() >= end || world.violations().any()) return response;
-    world.run_for(milliseconds(100));
-  }
-}
-
 // The tables of every machine that is left, read at none.
 struct Dumps {
   std::vector<std::pair<std::string, Tables>> by_name;
@@ -199,16 +183,17 @@ std::optional<Tables> compare_tables(World& world) {
   return std::nullopt;
 }
 
+}  // namespace
+
 void check_all_answered(World& world) {
   world.violations().judged("request never answered");
-  if (!world.clients().overdue(Duration::zero())) return;
-  world.run_for(kAnswerBound + seconds(1));
+  for (Duration waited{}; waited <= kAnswerBound && world.clients().overdue(waited);
+       waited += seconds(1))
+    world.run_for(seconds(1));
   if (const auto late = world.clients().overdue(kAnswerBound)) {
     world.violations().report(world.now(), "request never answered", *late);
   }
 }
-
-}  // namespace
 
 bool converge(World& world, Duration bound) {
   world.violations().judged("no progress");
@@ -221,11 +206,11 @@ bool converge(World& world, Duration bound) {
 
 namespace {
 
-bool insist_on_setup(World& world, Duration bound, const api::Request& request) {
+bool insist_on_setup(World& world, Duration bound, Duration timeout, const api::Request& request) {
   const TimePoint end = world.now() + bound;
   for (std::size_t attempt = 0; world.now() < end && !world.violations().any(); ++attempt) {
     const std::size_t machine = world.leader().value_or(attempt % world.size());
-    auto response = world.ask(machine, request, seconds(1));
+    auto response = world.ask(machine, request, timeout);
     if (response) {
       const Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});
       bool all = answer.outcome == check::Outcome::ok && !answer.results.empty();
@@ -239,17 +224,18 @@ bool insist_on_setup(World& world, Duration bound, const api::Request& request) 
 
 }  // namespace
 
-bool set_up(World& world, Duration bound) {
+bool set_up(World& world, Duration bound, Duration timeout) {
   const auto for_act = [&](Act act, const api::Request& request) {
-    return !world.swarm().draws(act) || insist_on_setup(world, bound, request);
+    return !world.swarm().draws(act) || insist_on_setup(world, bound, timeout, request);
   };
   const std::size_t ballast = world.swarm().ballast_bytes;
-  return insist_on_setup(world, bound, setup_request()) &&
-         (ballast == 0 || insist_on_setup(world, bound, ballast_request(ballast))) &&
+  return insist_on_setup(world, bound, timeout, setup_request()) &&
+         (ballast == 0 || insist_on_setup(world, bound, timeout, ballast_request(ballast))) &&
          for_act(Act::any, any_setup_request(Act::any)) &&
          for_act(Act::order, any_setup_request(Act::order)) &&
          for_act(Act::evolve, evolution_request()) &&
-         (!world.swarm().has_lists() || insist_on_setup(world, bound, transactions_request()));
+         (!world.swarm().has_lists() ||
+          insist_on_setup(world, bound, timeout, transactions_request()));
 }
 
 std::optional<Tables> read_tables(World& world, std::size_t machine) {
@@ -262,7 +248,7 @@ std::optional<Tables> read_tables(World& world, std::size_t machine) {
       {"SELECT id, tag FROM queued ORDER BY id", &tables.queued},
   }};
   for (const auto& [sql, body] : wanted) {
-    auto response = dump_when_admitted(world, machine, sql);
+    auto response = world.ask(machine, dump_request(sql, check::Level::none), kConvergeBound);
     if (!response || response->status != 200) return std::nullopt;
     *body = std::move(response->body);
   }
@@ -271,7 +257,7 @@ std::optional<Tables> read_tables(World& world, std::size_t machine) {
 
 void run_finale(World& world, Record& record, bool is_set_up) {
   if (!converge(world, kConvergeBound)) return;
-  if (!is_set_up && !set_up(world, kWriteBound)) {
+  if (!is_set_up && !set_up(world, kConvergeBound, kWriteBound)) {
     world.violations().report(
         world.now(), "no progress",
         "the workload's tables could not be created after all faults were healed");

@@ -14,7 +14,10 @@ namespace lockstep::sim {
 // Waits until the cluster has converged; a violation if it does not within the bound.
 bool converge(World& world, Duration bound);
 // Creates the tables through whichever node answers. False: not within the bound.
-bool set_up(World& world, Duration bound);
+// `timeout` is that of one attempt.
+bool set_up(World& world, Duration bound, Duration timeout = seconds(1));
+// Requires a response to every request that a running node has accepted.
+void check_all_answered(World& world);
 // After World::heal(), and once the clients are idle: sees all of it through; reports to
 // world.violations().
 void run_finale(World& world, Record& record, bool is_set_up);

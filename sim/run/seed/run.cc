@@ -6,16 +6,10 @@
 #include <vector>
 
 #include "sim/clients/admin/imports.h"
-#include "sim/clients/admin/statistics_oracle.h"
 #include "sim/clients/client.h"
+#include "sim/features/drills.h"
 #include "sim/run/availability/confined_faults.h"
 #include "sim/run/availability/idle_check.h"
-#include "sim/run/availability/stall_drill.h"
-#include "sim/run/life/drain_drill.h"
-#include "sim/run/life/preference_drill.h"
-#include "sim/run/life/removal_drill.h"
-#include "sim/run/life/reopen_drill.h"
-#include "sim/run/life/stop_drill.h"
 #include "sim/run/replay/plan_settings.h"
 #include "sim/run/replay/recorder.h"
 #include "sim/run/replay/workloads.h"
@@ -24,7 +18,7 @@
 #include "sim/run/seed/finale.h"
 #include "sim/run/seed/last_load.h"
 #include "sim/run/seed/nemesis.h"
-#include "sim/world/availability.h"
+#include "sim/run/seed/recovery.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -116,7 +110,7 @@ std::string run_name(const SeedReport& report) {
 }
 
 SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
-  Swarm swarm = draw_seed_swarm(seed);
+  Swarm swarm = draw_sweep_swarm(seed);
   swarm.safety *= options.scale;
   SeedReport report;
   report.seed = seed;
@@ -170,21 +164,16 @@ bool form_cluster(World& world) {
 
 void finish_run(World& world, Workloads& workloads, Record& record, bool is_set_up,
                 SeedReport& report) {
+  if (!recover_from_faults(world)) return;
   run_finale(world, record, is_set_up);
   if (!world.violations().any()) judge_histories(world, record, &report.staleness);
-  if (!world.violations().any()) run_stop_drill(world);
   workloads.finish();
   if (world.swarm().loads && !world.violations().any()) run_last_load(world);
   if (world.swarm().admin.imports && !world.violations().any()) run_imports(world);
   if (!world.violations().any()) world.archive().finish();
   if (!world.violations().any()) world.backups().finish();
-  if (!world.violations().any()) judge_idle_cluster(world);
-  if (!world.violations().any()) run_drain_drill(world);
-  if (!world.violations().any()) run_removal_drill(world);
-  if (!world.violations().any()) run_reopen_drill(world);
-  if (!world.violations().any()) run_stall_drill(world);
-  if (!world.violations().any()) run_preference_drill(world);
-  if (!world.violations().any()) run_statistics_drill(world);
+  if (world.swarm().kind() != SeedKind::drill && !world.violations().any())
+    judge_idle_cluster(world);
 }
 
 void add_recording(const PlanRecorder& recorder, SeedReport& report) {

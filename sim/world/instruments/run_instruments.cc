@@ -26,4 +26,9 @@ void RunInstruments::defended(const InstrumentName& name) {
   counts_.defences[defence_number(name)] = 1;
 }
 
+void RunInstruments::reset_disruptive() {
+  for (std::size_t i = 0; i < values_.size(); ++i)
+    if (tunable_rows()[i].is_disruptive) values_[i].reset();
+}
+
 }  // namespace lockstep::sim

@@ -29,6 +29,8 @@ class RunInstruments final : public Instruments {
 
   std::optional<std::int64_t> varied(const InstrumentName& name) override;
   void defended(const InstrumentName& name) override;
+  // Gives the disruptive tunables their production values. Precondition: no node runs.
+  void reset_disruptive();
   [[nodiscard]] const InstrumentCounts& counts() const { return counts_; }
 
  private:

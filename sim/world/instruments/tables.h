@@ -31,6 +31,9 @@ struct TunableRow {
   std::int64_t min;
   std::int64_t max;
   bool is_duration = false;
+  // An odd value can delay or refuse the requests of a healthy cluster, so the final checks run
+  // without it. See sim/run/seed/recovery.h.
+  bool is_disruptive = false;
   Condition applies;  // If set, only the seeds for which it holds vary the tunable.
 };
 

@@ -16,17 +16,12 @@ void draw_life(Rng rng, Swarm& swarm) {
   life.snapshot_interval = seconds(kSnapshotSeconds[rng.below(kSnapshotSeconds.size())]);
   // Only a node that leads until its exit must upload the rest of the archive itself.
   life.step_down = !rng.chance(1, swarm.archives ? 2 : 8);
-  const bool drills = rng.chance(1, swarm.archives || swarm.draws(Fault::change_member) ? 2 : 6);
-  swarm.stop_drill = drills && swarm.draws(Fault::stop) && swarm.lanes.pauses_per_1k == 0;
   if (Rng delay = rng.derive("shutdown delay"); delay.chance(1, 4))
     life.shutdown_delay = milliseconds(delay.between(50, 2'000));
   if (!swarm.draws(Fault::change_member)) return;
   life.stop_when_removed = rng.chance(1, 3);
-  // Reaping and the stop drill remove any node.
-  if (damages_disks(swarm) && excluded("removals that leave half of the voters damaged")) {
-    swarm.stop_drill = false;
-    return;
-  }
+  // Reaping removes any node.
+  if (damages_disks(swarm) && excluded("removals that leave half of the voters damaged")) return;
   if (!rng.chance(1, 2)) return;
   life.reap.voters = milliseconds(kReapMilliseconds[rng.below(kReapMilliseconds.size())]);
   life.reap.read_replicas = milliseconds(kReapMilliseconds[rng.below(kReapMilliseconds.size())]);

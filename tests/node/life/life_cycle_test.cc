@@ -8,8 +8,8 @@
 #include <variant>
 
 #include "base/bugs.h"
+#include "sim/features/lifecycle/stop_drill.h"
 #include "sim/judges/life/life_oracle.h"
-#include "sim/run/life/stop_drill.h"
 #include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {
@@ -23,8 +23,6 @@ class LifeCycle : public Drama {
   std::string drill_with(Bug bug) {
     switch_bug_on(bug);
     Swarm swarm = calm_swarm();
-    swarm.stop_drill = true;
-    swarm.faults[static_cast<std::size_t>(Fault::change_member)] = 1;
     swarm.life = {.snapshot_interval = seconds(1), .reap = {.voters = seconds(6)}};
     begin(swarm, 1);
     run_stop_drill(*world);

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "base/bugs.h"
+#include "sim/features/drills.h"
 #include "sim/run/seed/run.h"
 #include "sql/image.h"
 #include "tests/sim/support/storage_drama.h"
@@ -37,7 +38,7 @@ std::string first_violation(Disturbed disturbed, Bug bug, SeedFilter accepts = i
   std::string rule;
   switch_bug_on(bug);
   for (std::uint64_t seed = 1; seeds > 0 && rule.empty(); ++seed) {
-    const Swarm swarm = draw_seed_swarm(seed);
+    const Swarm swarm = draw_sweep_swarm(seed);
     if (swarm.disturbed != disturbed || !accepts(swarm)) continue;
     --seeds;
     if (const auto violation = run_seed(seed, {}).violation) rule = violation->rule;

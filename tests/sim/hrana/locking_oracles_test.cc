@@ -5,6 +5,7 @@
 #include <string>
 
 #include "base/bugs.h"
+#include "sim/features/drills.h"
 #include "sim/run/seed/run.h"
 #include "sim/world/availability.h"
 
@@ -16,7 +17,7 @@ std::string first_locking_violation(Bug bug) {
   std::string rule;
   switch_bug_on(bug);
   for (std::uint64_t seed = 1, left = 60; left > 0 && rule.empty(); ++seed) {
-    const Swarm swarm = draw_seed_swarm(seed);
+    const Swarm swarm = draw_sweep_swarm(seed);
     if (!swarm.hrana_clients || swarm.concurrent_transactions || swarm.switches_transaction_mode)
       continue;
     --left;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "sim/features/drills.h"
 #include "sim/run/aims/aimed_faults.h"
 #include "sim/run/replay/plan_settings.h"
 #include "sim/run/seed/player.h"
@@ -56,7 +57,7 @@ TEST(Aims, about_half_of_the_seeds_with_faults_have_them_and_use_only_their_own_
   std::size_t with_aims = 0;
   std::set<Trigger> moments;
   for (std::uint64_t seed = 1; seed <= 500; ++seed) {
-    const Swarm swarm = draw_seed_swarm(seed);
+    const Swarm swarm = draw_sweep_swarm(seed);
     with_faults += swarm.any_fault() ? 1 : 0;
     if (swarm.aimed_faults_max == 0) continue;
     ++with_aims;
@@ -95,7 +96,7 @@ TEST(Aims, a_second_fault_hits_the_recovery_from_the_first) {
 
 TEST(Aims, recording_does_not_change_a_seed_that_has_them) {
   std::uint64_t seed = 1;
-  while (draw_seed_swarm(seed).aimed_faults_max == 0) ++seed;
+  while (draw_sweep_swarm(seed).aimed_faults_max == 0) ++seed;
   PlanRecorder recorder;
   EXPECT_EQ(run_seed(seed, {.recorder = &recorder}).hash, run_seed(seed, {}).hash);
 }

@@ -2,6 +2,7 @@
 #include "sim/world/instruments/tables.h"
 
 #include <algorithm>
+#include <array>
 #include <bit>
 #include <string>
 #include <utility>
@@ -49,15 +50,30 @@ std::int64_t draw_magnitude(Rng& rng, const TunableRow& row) {
   return static_cast<std::int64_t>(row.is_duration ? std::max(min, value / 1000 * 1000) : value);
 }
 
-}  // namespace
-
-std::span<const TunableRow> tunable_rows() {
-  static const std::vector<TunableRow> kRows = {
+// Those of the archive, backups and loads are not disruptive: the final checks are what uses them.
+std::vector<TunableRow> make_tunable_rows() {
+  constexpr auto kAdmissionLimits = std::to_array<std::string_view>(
+      {"forward_attempts", "forwarded_requests_max", "read_index_queue", "read_index_remote_queue",
+       "step_attempts_min", "address_book_strangers", "snapshot_sender_jobs"});
+  std::vector<TunableRow> rows = {
 #include "sim/world/instruments/rows/tunables_archive.inc"
+  };
+  std::vector<TunableRow> others = {
 #include "sim/world/instruments/rows/tunables_cluster.inc"
 #include "sim/world/instruments/rows/tunables_storage.inc"
 #include "sim/world/instruments/rows/tunables_transactions.inc"
   };
+  for (TunableRow& row : others)
+    row.is_disruptive = (row.is_duration && !row.name.starts_with("upload_")) ||
+                        std::ranges::count(kAdmissionLimits, row.name) > 0;
+  rows.insert(rows.end(), others.begin(), others.end());
+  return rows;
+}
+
+}  // namespace
+
+std::span<const TunableRow> tunable_rows() {
+  static const std::vector<TunableRow> kRows = make_tunable_rows();
   return kRows;
 }
 

@@ -1,4 +1,4 @@
-// The stall drill follows the end of a run. It keeps nodes from applying their logs for longer than
+// The stall drill keeps nodes from applying their logs for longer than
 // any random fault does, with a stalled worker or a full disk, and changes the leader meanwhile.
 // ReadinessOracle judges which nodes are ready, and linearizable reads at the stalled follower must
 // return the latest write.
@@ -8,7 +8,7 @@
 
 namespace lockstep::sim {
 
-// Runs in some of the seeds that have faults. Precondition: the world is healed.
+// Precondition: there are at least three voters, so that the leader commits beside a full disk.
 void run_stall_drill(World& world);
 
 }  // namespace lockstep::sim

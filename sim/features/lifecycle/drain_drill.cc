@@ -1,4 +1,4 @@
-#include "sim/run/life/drain_drill.h"
+#include "sim/features/lifecycle/drain_drill.h"
 
 #include <fmt/format.h>
 
@@ -14,8 +14,7 @@
 
 #include "sim/clients/admin/probe.h"
 #include "sim/clients/answer.h"
-#include "sim/machine/util/excluded.h"
-#include "sim/run/life/drill.h"
+#include "sim/features/lifecycle/drill.h"
 #include "wire/frames.h"
 
 namespace lockstep::sim {
@@ -37,12 +36,9 @@ class DrainDrill : public Drill {
   explicit DrainDrill(World& world) : Drill(world, "drain drill") {}
 
   void run() {
-    // A stopped node may be away for longer than a reap timeout.
-    if (reaps() || !settle() || !execute("CREATE TABLE IF NOT EXISTS drain_drill(v)")) return;
-    const node::StreamOptions& streams = swarm_.node.streams;
-    const bool allows_pauses = streams.idle_timeout == node::StreamOptions().idle_timeout;
-    if (allows_pauses && !(converge() && stop_in_transaction() && settle() &&
-                           begin_transaction_in_stop() && settle()))
+    if (!settle() || !execute("CREATE TABLE IF NOT EXISTS drain_drill(v)")) return;
+    if (!converge() || !stop_in_transaction() || !settle() || !begin_transaction_in_stop() ||
+        !settle())
       return;
     if (!converge() || !stop_in_slow_read() || !stop_in_slow_write() || swarm_.nodes < 3) return;
     if (stop_in_snapshot_install()) stop_all_but_one_first();
@@ -62,7 +58,7 @@ class DrainDrill : public Drill {
     std::int64_t rows = 0;
   };
 
-  // Returns how many rows have this value, or nothing if the drill must end.
+  // Returns how many rows have this value, or nothing if the read fails.
   std::optional<std::int64_t> count_rows(std::int64_t value) {
     const std::string sql = fmt::format("SELECT count(*) FROM drain_drill WHERE v = {}", value);
     auto response =
@@ -75,7 +71,7 @@ class DrainDrill : public Drill {
 
   bool expect_rows(Rule rule, std::int64_t value, std::int64_t acknowledged) {
     const auto found = count_rows(value);
-    if (!found && excluded("drills whose last read fails")) return false;
+    if (!found) return expect("healthy request failed", false, "the rows cannot be counted");
     return expect(rule, *found == acknowledged,
                   fmt::format("{} rows were acknowledged during a stop, but {} are stored",
                               acknowledged, *found));
@@ -387,13 +383,6 @@ class DrainDrill : public Drill {
 }  // namespace
 
 void run_drain_drill(World& world) {
-  const Swarm& swarm = world.swarm();
-  // Workers that are preempted for long leave no step with a bound.
-  const bool is_prompt = swarm.lanes.pauses_per_1k == 0 || swarm.lanes.pause_max <= milliseconds(1);
-  if (!admits_drills(world)) return;
-  if ((!swarm.tunables.empty() || !is_prompt) &&
-      excluded("stop drills with short limits or slow workers"))
-    return;
   DrainDrill drill(world);
   drill.run();
   drill.clean_up();

@@ -8,8 +8,7 @@ namespace lockstep::sim {
 
 class World;
 
-// Runs in some seeds, after the damage drill (sim/run/life/damage_drill.h). It must come last,
-// because it may leave corruption behind.
+// It may leave corruption behind. Precondition: there are at least three voters.
 void run_reopen_drill(World& world);
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-#include "sim/run/life/stop_drill.h"
+#include "sim/features/lifecycle/stop_drill.h"
 
 #include <fmt/format.h>
 
@@ -15,9 +15,8 @@
 #include "sim/clients/answer.h"
 #include "sim/clients/audit.h"
 #include "sim/clients/workload.h"
+#include "sim/features/lifecycle/drill.h"
 #include "sim/judges/life/life_oracle.h"
-#include "sim/machine/util/excluded.h"
-#include "sim/run/life/drill.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -46,7 +45,7 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     // Two clocks may differ by 10 %, so the delays of the nodes do not end together.
     const Duration skew = swarm_.life.shutdown_delay / 10;
     if (longest_round(swarm_) + skew < kDrillQuietPeriod && !restart_all()) return;
-    if (!check_queued_writes() || !swarm_.draws(Fault::change_member) || swarm_.nodes < 3) return;
+    if (!check_queued_writes() || swarm_.nodes < 3) return;
     if (leave_and_rejoin()) reap_and_rejoin();
   }
 
@@ -58,18 +57,11 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     std::int64_t tag;
   };
 
-  // A node may find corruption that was injected long ago. The cluster is then not healthy, and the
-  // drill ends without a verdict.
   bool expect(Rule rule, bool holds, const std::string& otherwise) {
-    if (world_.violations().any() || is_disturbed()) return false;
+    if (world_.violations().any()) return false;
     world_.violations().judged(rule);
     if (!holds) world_.violations().report(world_.now(), rule, otherwise);
     return holds;
-  }
-
-  [[nodiscard]] bool is_disturbed() const {
-    return (world_.repairs() != repairs_ || has_exited_by_itself_) &&
-           excluded("stop drills that meet old damage");
   }
 
   bool converge() {
@@ -140,7 +132,7 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
   }
 
   // Returns the longest time without a leader.
-  Duration await_exits(const std::vector<std::size_t>& machines, std::uint64_t stops_before) {
+  Duration await_exits(const std::vector<std::size_t>& machines) {
     TimePoint led_at = world_.now();
     Duration longest{};
     bool was_led = true;
@@ -153,18 +145,16 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
               machines, [&](std::size_t each) { return world_.machine(each).gate() != nullptr; });
         },
         kDrillWaitBound);
-    has_exited_by_itself_ = world_.seen(Sign::stopped) < stops_before + machines.size();
     return longest;
   }
 
   Duration stop(const std::vector<std::size_t>& machines, bool leave_cluster) {
-    const std::uint64_t stops = world_.seen(Sign::stopped);
     for (const std::size_t each : machines) world_.stop(each, leave_cluster, std::nullopt);
-    return await_exits(machines, stops);
+    return await_exits(machines);
   }
 
   bool check_queue(std::size_t number) {
-    if (world_.violations().any() || is_disturbed()) return false;
+    if (world_.violations().any()) return false;
     const std::uint64_t lost = world_.life_oracle().last_stop(number).queued_writes_lost;
     return expect("graceful stop lost queued writes", lost == 0,
                   fmt::format("{} lost {} queued writes in a healthy cluster",
@@ -216,17 +206,9 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     for (std::size_t i = 0; i < world_.size(); ++i) all.push_back(i);
     for (const std::size_t each : all) send(each, true);
     if (!await_responses()) return false;
-    std::vector<std::uint64_t> starts;
-    for (const std::size_t each : all) starts.push_back(world_.machine(each).starts());
     stop(all, false);
-    for (const std::size_t each : all) {
-      // The others wait only until writes pause, and not for a node that installs a snapshot. The
-      // life oracle still requires that node to wait for its queue, and to log what remains.
-      const bool has_reopened = world_.machine(each).starts() != starts[each] &&
-                                excluded("a node that reopens while all nodes stop");
-      if (!has_reopened && !check_queue(each)) return false;
-      if (!start_from_snapshot(each, has_reopened ? LogIndex{} : settled_index_)) return false;
-    }
+    for (const std::size_t each : all)
+      if (!check_queue(each) || !start_from_snapshot(each, settled_index_)) return false;
     return converge();
   }
 
@@ -236,10 +218,10 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
         dump_request(fmt::format("SELECT tag FROM queued WHERE tag >= {}", kDrillFirstTag),
                      check::Level::none),
         kDrillWaitBound);
-    // The finale has shown that reads work. This one may be refused while the read queue is full.
     const bool has_failed =
         !response || response->status != 200 || response->body.contains("\"error\"");
-    if (has_failed && excluded("drills whose last read fails")) return false;
+    if (has_failed)
+      return expect("healthy request failed", false, "the queued rows cannot be read");
     std::set<std::int64_t> found;
     for (const auto& row : rows_of(response->body)) found.insert(to_integer(row.at(0)).value_or(0));
     return std::ranges::all_of(
@@ -259,7 +241,7 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
   bool leave_and_rejoin() {
     const std::size_t number = world_.rng().derive("stop drill").below(world_.size());
     stop({number}, true);
-    if (world_.violations().any() || is_disturbed()) return false;
+    if (world_.violations().any()) return false;
     const Status status = world_.life_oracle().last_stop(number).status;
     if (!expect("removal mishandled", status.has_value(),
                 fmt::format("{} could not leave a healthy cluster: {}",
@@ -304,8 +286,6 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
 
   World& world_;
   const Swarm& swarm_;
-  const std::uint64_t repairs_ = world_.repairs();
-  bool has_exited_by_itself_ = false;
   LogIndex settled_index_;  // What all nodes had applied when they last converged.
   std::int64_t requests_sent_ = 0;
   std::size_t requests_open_ = 0;
@@ -316,10 +296,6 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
 }  // namespace
 
 void run_stop_drill(World& world) {
-  if (!world.swarm().stop_drill) return;
-  if (world.swarm().lanes.pauses_per_1k > 0 &&
-      excluded("stop drills with short limits or slow workers"))
-    return;
   std::make_shared<StopDrill>(world)->run();
   if (world.violations().any()) return;
   // A drill that ended early may have left nodes stopped.

@@ -1,4 +1,4 @@
-#include "sim/run/life/removal_drill.h"
+#include "sim/features/lifecycle/removal_drill.h"
 
 #include <fmt/format.h>
 
@@ -12,9 +12,8 @@
 #include <variant>
 
 #include "sim/clients/admin/probe.h"
+#include "sim/features/lifecycle/drill.h"
 #include "sim/judges/life/life_oracle.h"
-#include "sim/machine/util/excluded.h"
-#include "sim/run/life/drill.h"
 #include "wire/frames.h"
 
 namespace lockstep::sim {
@@ -33,7 +32,7 @@ class RemovalDrill : public Drill {
                                     &D::remove_running_node,     &D::remove_reopening_node,
                                     &D::remove_node_once_ready,  &D::remove_between_changes,
                                     &D::stop_removed_node};
-    if (!rng_.chance(1, reaps() || !swarm_.life.step_down ? 1 : 2) || !settle()) return;
+    if (!settle()) return;
     if (reaps()) {
       rng_.chance(2, 3) ? lose_probe_replies() : regain_leadership();
     } else if (!swarm_.life.step_down && rng_.chance(1, 2)) {
@@ -67,7 +66,7 @@ class RemovalDrill : public Drill {
       if (!begin_stop(victim, true) || !await_exit(victim)) return;
       is_refused = !world_.life_oracle().last_stop(victim).status;
       // A stop may give up before the leader has decided. If the other voters returned meanwhile,
-      // the leader would rightly carry out the removal, in the middle of the next drill.
+      // the leader would rightly carry out the removal, in the middle of the next scene.
       world_.run_for(kDecisionBound);
     } else {
       is_refused = !remove((first + rng_.below(up)) % voters, victim);
@@ -234,12 +233,8 @@ class RemovalDrill : public Drill {
 }  // namespace
 
 void run_removal_drill(World& world) {
-  const Swarm& swarm = world.swarm();
-  if (!admits_drills(world)) return;
-  if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters")) return;
-  if (swarm.draws(Fault::bit_rot) && excluded("removals that leave half of the voters damaged"))
-    return;
-  RemovalDrill(world).run();
+  RemovalDrill drill(world);
+  for (int scene = 0; scene < 3; ++scene) drill.run();
 }
 
 }  // namespace lockstep::sim

@@ -8,7 +8,7 @@ namespace lockstep::sim {
 
 class World;
 
-// Runs in seeds that have the production limits. Precondition: the workloads have been judged.
+// Precondition: the limits are those of production, and no node is reaped.
 void run_drain_drill(World& world);
 
 }  // namespace lockstep::sim

@@ -1,4 +1,4 @@
-#include "sim/run/life/reopen_drill.h"
+#include "sim/features/lifecycle/reopen_drill.h"
 
 #include <fmt/format.h>
 
@@ -10,9 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "sim/machine/util/excluded.h"
-#include "sim/run/life/damage_drill.h"
-#include "sim/run/life/drill.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -179,20 +176,9 @@ class ReopenDrill {
 
 void run_reopen_drill(World& world) {
   const Swarm& swarm = world.swarm();
-  if (!admits_drills(world)) return;
-  if (swarm.nodes < 3 && excluded("corruption or removal with fewer than three voters")) return;
-  if (swarm.draws(Fault::bit_rot) && excluded("corruption of a majority")) return;
-  const bool reaps = swarm.life.reap.voters + swarm.life.reap.read_replicas > Duration::zero();
-  if (reaps && excluded("removals that leave half of the voters damaged")) return;
-  // This drill comes first, because it leaves no undetected damage behind.
-  if (Rng rng = world.rng().derive("damage drill"); rng.chance(2, 3)) {
-    const LastBatchDamage damage = draw_last_batch_damage(world, rng);
-    run_damage_drill(world, damage, rng);
-  }
   Rng rng = world.rng().derive("reopen drill");
-  if (!rng.chance(1, 3)) return;
   ReopenDrill drill(world, rng);
-  if (swarm.draws(Fault::recover)) drill.recover();
+  if (rng.chance(1, 2)) drill.recover();
   if (rng.chance(1, 2)) drill.tear_append();
   // A short log makes a lagging node need a snapshot, and a long one keeps the rival entries.
   if (swarm.node.log_keep_entries <= 2) return drill.install_snapshot();

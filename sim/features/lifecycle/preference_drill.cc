@@ -1,4 +1,4 @@
-#include "sim/run/life/preference_drill.h"
+#include "sim/features/lifecycle/preference_drill.h"
 
 #include <fmt/format.h>
 
@@ -15,8 +15,7 @@
 
 #include "sim/clients/admin/probe.h"
 #include "sim/clients/answer.h"
-#include "sim/machine/util/excluded.h"
-#include "sim/run/life/drill.h"
+#include "sim/features/lifecycle/drill.h"
 #include "wire/frames.h"
 #include "wire/staged_file.h"
 
@@ -31,6 +30,7 @@ constexpr Duration kPreferenceFirstPause = seconds(30);
 constexpr Duration kPreferenceLongWork = seconds(14);
 constexpr Duration kPreferenceResponseBound = seconds(30);
 constexpr Duration kPreferenceThinkTime = milliseconds(400);
+constexpr int kPreferenceScenes = 3;
 
 // The least that a node's clock makes of `span`; it may run 5 % fast.
 Duration on_fast_clock(Duration span) {
@@ -42,12 +42,13 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   explicit PreferenceDrill(World& world) : Drill(world, "preference drill") {}
 
   void run() {
-    if (reaps() || !settle() || !has_three_voters() ||
+    if (!settle() || !has_three_voters() ||
         !execute("CREATE TABLE IF NOT EXISTS preference_drill(v)"))
       return;
     const Subscription watching =
         world_.on_frame.subscribe([this](std::string_view bytes) { watch(bytes); });
-    if (play_scene() && settle() && play_scene()) prefer({});
+    for (int scene = 0; scene < kPreferenceScenes; ++scene)
+      if (!play_scene() || !settle()) break;
     ++traffic_;
     world_.network().heal(true);
     restore();
@@ -198,9 +199,6 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
 
   bool outlast_write() {
     const Duration span = kPreferenceLongWork - kPreferredAfter + seconds(2);
-    // A shorter -write-timeout would end the write before any transfer could.
-    const Duration limit = swarm_.node.write_timeout;
-    if (limit > Duration::zero() && limit < 2 * span) return recover_from_fault();
     if (!prefer({target_})) return false;
     world_.run_for(kPreferredAfter - seconds(2));
     world_.machine(leader()).stall(env::LaneKind::execute, span);
@@ -230,14 +228,6 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     stream.baton = '"' + json.at("/baton") + '"';
   }
 
-  [[nodiscard]] bool admits_long_transactions() const {
-    const node::StreamOptions usual;
-    const node::StreamOptions& streams = swarm_.node.streams;
-    return streams.idle_timeout == usual.idle_timeout &&
-           streams.total_timeout == usual.total_timeout &&
-           streams.recorded_bytes_max == usual.recorded_bytes_max;
-  }
-
   // Runs a transaction until `span` has passed or the target leads, and commits it.
   bool transact(Stream& stream, Duration span) {
     run_sql(stream, "BEGIN IMMEDIATE");
@@ -257,7 +247,6 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
 
   // No other leader can continue a stream with a TEMP table.
   bool outlast_transaction() {
-    if (!admits_long_transactions()) return outlast_write();
     if (!prefer({target_})) return false;
     Stream stream{.entry = rng_.below(world_.size())};
     run_sql(stream, "CREATE TEMP TABLE scratch(v)");
@@ -267,7 +256,6 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
 
   // A transaction that the next leader can repeat does not delay the transfer.
   bool move_transaction() {
-    if (!admits_long_transactions()) return recover_from_fault();
     if (!prefer({target_})) return false;
     Stream stream{.entry = rng_.below(world_.size())};
     const bool has_moved = transact(stream, kPreferredAfter + kPreferredWithin);
@@ -368,12 +356,6 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
 }  // namespace
 
 void run_preference_drill(World& world) {
-  const Swarm& swarm = world.swarm();
-  if (!admits_drills(world) || !world.rng().derive("preferred leaders").chance(1, 2)) return;
-  const bool is_prompt = swarm.lanes.pauses_per_1k == 0 || swarm.lanes.pause_max <= milliseconds(1);
-  if ((!swarm.tunables.empty() || !is_prompt) &&
-      excluded("stop drills with short limits or slow workers"))
-    return;
   std::make_shared<PreferenceDrill>(world)->run();
 }
 

@@ -1,4 +1,4 @@
-#include "sim/run/life/drill.h"
+#include "sim/features/lifecycle/drill.h"
 
 #include <fmt/format.h>
 
@@ -7,7 +7,6 @@
 
 #include "sim/clients/admin/probe.h"
 #include "sim/clients/answer.h"
-#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -24,28 +23,11 @@ Duration longest_round(const Swarm& swarm) {
          12 * (swarm.disk_speed.sync_max + swarm.lanes.start_delay_max);
 }
 
-bool admits_drills(const World& world) {
-  const Swarm& swarm = world.swarm();
-  // The checks of the archive, the backups and the change feed are complete by now.
-  if (!swarm.any_fault() || swarm.archives || swarm.backups || swarm.changes.enabled) return false;
-  for (std::size_t i = 0; i < world.size(); ++i)
-    if (world.is_lost(i) || world.machine(i).peers_file()) return false;
-  return true;
-}
-
 Drill::Drill(World& world, const char* name)
-    : world_(world),
-      swarm_(world.swarm()),
-      rng_(world.rng().derive(name)),
-      name_(name),
-      repairs_(world.repairs()) {}
-
-bool Drill::is_disturbed() const {
-  return world_.repairs() != repairs_ && excluded("stop drills that meet old damage");
-}
+    : world_(world), swarm_(world.swarm()), rng_(world.rng().derive(name)), name_(name) {}
 
 bool Drill::expect(Rule rule, bool holds, const std::string& otherwise) {
-  if (world_.violations().any() || is_disturbed()) return false;
+  if (world_.violations().any()) return false;
   world_.violations().judged(rule);
   if (!holds) world_.violations().report(world_.now(), rule, otherwise + " (" + name_ + ")");
   return holds;
@@ -81,7 +63,7 @@ bool Drill::execute(const std::string& sql) {
     const Answer answer =
         read_answer(response ? Exchange{Fate::answered, std::move(*response)} : Exchange{});
     error = answer.results.empty() ? answer.error : answer.results.front().error;
-    if (answer.outcome == check::Outcome::ok && error.empty()) return !is_disturbed();
+    if (answer.outcome == check::Outcome::ok && error.empty()) return true;
     world_.run_for(swarm_.node.raft.election_timeout);
   }
   return expect("no progress", false, fmt::format("{} keeps failing: {}", sql, error));
@@ -97,8 +79,7 @@ bool Drill::begin_stop(std::size_t number, bool leave_cluster) {
 // The life oracle reports a stop that takes too long.
 bool Drill::await_exit(std::size_t number) {
   const Machine& machine = world_.machine(number);
-  return world_.run_until([&machine] { return machine.gate() == nullptr; }, kHealthyWaitBound) &&
-         !is_disturbed();
+  return world_.run_until([&machine] { return machine.gate() == nullptr; }, kHealthyWaitBound);
 }
 
 bool Drill::leave_behind(std::size_t follower) {

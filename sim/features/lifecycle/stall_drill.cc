@@ -1,4 +1,4 @@
-#include "sim/run/availability/stall_drill.h"
+#include "sim/features/lifecycle/stall_drill.h"
 
 #include <fmt/format.h>
 
@@ -11,7 +11,6 @@
 
 #include "sim/clients/answer.h"
 #include "sim/judges/life/readiness_oracle.h"
-#include "sim/run/life/drill.h"
 
 namespace lockstep::sim {
 namespace {
@@ -20,7 +19,6 @@ constexpr Duration kStallLookInterval = milliseconds(100);
 constexpr Duration kStallRecoveryBound = seconds(90);
 // It is less than the 10 s for which a follower would wait for its own replica.
 constexpr Duration kStallReadBound = seconds(8);
-constexpr std::size_t kStallResultBytes = 100;
 
 // It is long enough for the readiness oracle to demand that a stalled follower is unready.
 Duration stall_span() {
@@ -127,22 +125,10 @@ class StallDrill {
     const std::uint64_t start = machine.starts();
     if (!has_succeeded(ask(*leader, next_write()))) return;
     const std::string path = rng_.chance(1, 2) ? "/db/query" : "/db/request";
-    const bool is_unready = machine.running() && !machine.node().status().ready;
     const Answer read = ask(follower, stall_drill_request(path + "?level=linearizable",
                                                           R"j("SELECT max(v) FROM stall_drill")j"));
     if (world_.violations().any()) return;
     if (has_succeeded(read)) return judge_value(machine, read.results.front());
-    // A result that fills a chunk cannot be forwarded, and some seeds scale the chunks down.
-    if (world_.swarm().answer_piece_bytes < kStallResultBytes &&
-        excluded("streamed results on a stalled follower"))
-      return;
-    // A node that is not ready yet asks for a read index itself, which fills a queue of one.
-    const auto& tunables = world_.swarm().tunables;
-    const auto queue = tunables.find("read_index_remote_queue");
-    if (is_unready && queue != tunables.end() && queue->second == 1 &&
-        failure_text(read).starts_with("too many reads are waiting") &&
-        excluded("reads behind a node's readiness check"))
-      return;
     if (world_.leader() != leader || world_.machine(*leader).node().core().term() != term ||
         !machine.running() || machine.starts() != start)
       return;
@@ -223,10 +209,8 @@ class StallDrill {
 }  // namespace
 
 void run_stall_drill(World& world) {
-  // With two voters, the leader could commit nothing beside a full disk.
-  if (!admits_drills(world) || world.swarm().nodes < 3) return;
-  Rng rng = world.rng().derive("stall drill");
-  if (rng.chance(1, 2)) StallDrill(world, rng).run();
+  StallDrill drill(world, world.rng().derive("stall drill"));
+  for (int scene = 0; scene < 2; ++scene) drill.run();
 }
 
 }  // namespace lockstep::sim

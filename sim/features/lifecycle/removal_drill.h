@@ -9,7 +9,7 @@ namespace lockstep::sim {
 
 class World;
 
-// Runs in some seeds. Precondition: the workloads have been judged.
+// Precondition: there are at least three voters.
 void run_removal_drill(World& world);
 
 }  // namespace lockstep::sim

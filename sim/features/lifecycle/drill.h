@@ -1,5 +1,4 @@
-// Drill has what the drills of a healthy cluster share: waits, requests, and the rule that a drill
-// ends without a verdict if a node finds corruption that was injected earlier.
+// Drill has what the drills of a healthy cluster share: waits and requests.
 #pragma once
 
 #include <cstddef>
@@ -19,17 +18,14 @@ inline constexpr Duration kDrillQuietPeriod = milliseconds(100);
 // and two nodes that each finish a job of three syncs before they begin their own.
 [[nodiscard]] Duration longest_round(const Swarm& swarm);
 
-// Whether a drill may add tables and restart nodes after the checks of the workloads.
-[[nodiscard]] bool admits_drills(const World& world);
-
-// A function that returns false ends the drill: a promise is broken, or the cluster is not healthy.
+// A function that returns false ends the drill: an invariant is violated, or a node has reopened.
 class Drill {
  protected:
   Drill(World& world, const char* name);
 
   bool expect(Rule rule, bool holds, const std::string& otherwise);
   bool converge();
-  // Waits until the faults of the run have worn off, and until a restarted node knows its place.
+  // Waits until earlier faults have worn off, and until a restarted node knows its place.
   bool settle();
   // Starts the machines that are off, and waits until the cluster has converged.
   bool restore();
@@ -54,10 +50,7 @@ class Drill {
   Rng rng_;
 
  private:
-  [[nodiscard]] bool is_disturbed() const;
-
   const char* name_;
-  const std::uint64_t repairs_;
 };
 
 }  // namespace lockstep::sim

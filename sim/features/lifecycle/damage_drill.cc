@@ -1,4 +1,4 @@
-#include "sim/run/life/damage_drill.h"
+#include "sim/features/lifecycle/damage_drill.h"
 
 #include <fmt/format.h>
 
@@ -204,7 +204,7 @@ LastBatchDamage draw_last_batch_damage(const World& world, Rng& rng) {
   damage.victim = rng.below(world.swarm().nodes);
   damage.ending = static_cast<LastBatchDamage::Ending>(rng.below(LastBatchDamage::kEndings));
   damage.harm = static_cast<LastBatchDamage::Harm>(rng.below(LastBatchDamage::kHarms));
-  damage.forces_recovery = world.swarm().draws(Fault::recover) && rng.chance(1, 2);
+  damage.forces_recovery = rng.chance(1, 5);
   return damage;
 }
 
