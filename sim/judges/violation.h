@@ -239,6 +239,9 @@ constexpr bool clients_notice(Rule rule) {
   return false;
 }
 
+// It begins each line of a violation's text that describes a cluster which a drill has started.
+inline constexpr std::string_view kOtherClusterLine = "\ndrill cluster ";
+
 struct Violation {
   std::string rule;  // short and fixed: "two leaders in one term"
   std::string text;  // one line: who, what, which index

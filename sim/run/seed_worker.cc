@@ -166,7 +166,8 @@ SeedReport SeedWorker::report_so_far() {
   report.hash = world.trace().hash();
   report.events = world.queue().events_run();
   report.virtual_time = world.now().time_since_epoch();
-  if (options_.story_file.empty()) report.swarm = describe(world.swarm());
+  if (options_.story_file.empty())
+    report.swarm = describe(world.swarm()) + describe_settings(world.swarm());
   report.is_replay = options_.plan.has_value();
   if (options_.plan) report.swarm = describe_plan(*options_.plan);
   if (options_.records || options_.plan) add_recording(recorder_, report);

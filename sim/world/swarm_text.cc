@@ -1,5 +1,6 @@
 // A Swarm in words.
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "sim/world/availability.h"
 #include "sim/world/discovery.h"
@@ -85,6 +86,26 @@ std::string describe_tunables(const Swarm& swarm) {
   return text;
 }
 
+std::string describe_kind(const Swarm& swarm) {
+  if (swarm.kind() == SeedKind::drill)
+    return fmt::format("kind: drill; subjects: {}", fmt::join(swarm.drills, ", "));
+  const std::pair<bool, const char*> subjects[] = {
+      {swarm.hrana_clients || swarm.draws(Act::interactive_lists) || swarm.applications > 0,
+       "transactions"},
+      {swarm.draws(Act::any) || swarm.draws(Act::order) || swarm.draws(Act::evolve), "SQL"},
+      {swarm.draws(Act::queue), "queue"},
+      {swarm.changes.enabled, "changes"},
+      {swarm.backups, "backup"},
+      {swarm.archives, "archive"},
+      {swarm.loads || swarm.admin.imports, "loads"},
+      {swarm.admin.requests, "admin"}};
+  std::string text = fmt::format("kind: {}; subjects: registers",
+                                 swarm.kind() == SeedKind::safety ? "safety" : "service");
+  for (const auto& [is_on, name] : subjects)
+    if (is_on) text += fmt::format(", {}", name);
+  return text;
+}
+
 }  // namespace
 
 const char* fault_name(Fault fault) {
@@ -130,6 +151,7 @@ std::string describe(const Swarm& swarm) {
   const node::NodeOptions& node = swarm.node;
   return fmt::format(
       "cluster: nodes {}{}{}, clients {}, keys {}, faults for {} s{}\n"
+      "{}\n"
       "network: delay {} to {} ms; messages {:g}% lost, {:g}% duplicated, {:g}% late; {}{}{}\n"
       "timing: sync up to {} ms, {:g}% of disk operations preempted for up to {} ms, "
       "election timeout {} ms, heartbeat {} ms\n"
@@ -141,9 +163,9 @@ std::string describe(const Swarm& swarm) {
       swarm.nodes, swarm.learner ? " and a learner" : "",
       swarm.expect ? " (-bootstrap-expect)" : "", swarm.clients, swarm.keys,
       swarm.safety / seconds(1), swarm.faults_from_start ? ", also during bootstrap" : "",
-      ms(swarm.network.delay_min), ms(swarm.network.delay_max), swarm.network.loss_per_10k / 100.0,
-      swarm.network.double_per_10k / 100.0, swarm.network.straggler_per_10k / 100.0,
-      swarm.network.in_order ? "in order" : "any order",
+      describe_kind(swarm), ms(swarm.network.delay_min), ms(swarm.network.delay_max),
+      swarm.network.loss_per_10k / 100.0, swarm.network.double_per_10k / 100.0,
+      swarm.network.straggler_per_10k / 100.0, swarm.network.in_order ? "in order" : "any order",
       swarm.network.bytes_per_second_max == 0
           ? ""
           : fmt::format(", bandwidth from {} B/s", swarm.network.bytes_per_second_min),

@@ -207,5 +207,19 @@ TEST(ClusterState, lists_only_the_faults_that_are_in_effect) {
   EXPECT_TRUE(state.lines()[1].contains(" down ") && state.lines()[1].ends_with("; disk_full"));
 }
 
+TEST(FailureReport, names_the_kind_the_subjects_and_the_varied_settings) {
+  const std::string text = report_with(bug_named("ack_before_commit"), "kind: safety; subjects: ");
+  EXPECT_TRUE(text.contains("\nvaried: ") && text.contains(" apply_timeout=")) << text;
+}
+
+TEST(FailureReport, shows_the_clusters_of_a_drill_instead_of_the_main_one) {
+  std::string text;
+  for (int noise = 1; noise <= 20 && text.empty(); ++noise)
+    text = report_with(bug_named("greatest_backup_name_wins"), "drill cluster ",
+                       "lockstep-plan 1\nnodes 1\nset backup_drill=1\nnoise " +
+                           std::to_string(noise) + "\n\n0.1 ready\n1 heal\n");
+  EXPECT_TRUE(text.contains(": s1 ") && !text.contains("state at")) << text;
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

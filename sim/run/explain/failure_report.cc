@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -78,6 +79,16 @@ void add_advice(const std::string& text, Lines& out) {
     out.push_back((&line == lines.data() ? "advice:   " : "          ") + line);
 }
 
+// The settings stay on one line, from which they can be copied into a plan.
+void add_configuration(std::string_view description, Lines& out) {
+  for (const auto part : std::views::split(description, '\n')) {
+    const std::string_view line(part.begin(), part.end());
+    if (line.data() == description.data() || line.starts_with("kind:") ||
+        line.starts_with("varied:"))
+      out.emplace_back(line);
+  }
+}
+
 void add_events(std::string heading, std::vector<TraceEvent> events, Lines& out) {
   out.push_back(std::move(heading));
   for (TraceEvent& event : events) {
@@ -135,8 +146,10 @@ std::string failure_report(const SeedReport& report, const Evidence* evidence,
   if (advice_at != std::string::npos)
     add_advice(violation.text.substr(advice_at + kAdviceLine.size()), lines);
   if (evidence != nullptr) add_findings(evidence->findings, lines);
-  if (!report.swarm.empty()) lines.push_back(report.swarm.substr(0, report.swarm.find('\n')));
-  if (evidence != nullptr) add_evidence(*evidence, violation.when, lines);
+  add_configuration(report.swarm, lines);
+  // The evidence is about the main cluster.
+  if (evidence != nullptr && !violation.text.contains(kOtherClusterLine))
+    add_evidence(*evidence, violation.when, lines);
   const Duration traced = seconds(evidence != nullptr && evidence->events.wait_began() ? 2 : 1);
   const std::string command = check::printable(replay);
   if (report.events > 0 || evidence != nullptr)

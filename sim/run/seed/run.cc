@@ -105,6 +105,17 @@ LiveRunScope::~LiveRunScope() {
   live_->record = nullptr;
 }
 
+std::string describe_settings(const Swarm& swarm) {
+  Plan plan;
+  store_settings(swarm, plan);
+  std::string text = "\nvaried:";
+  for (const PlanSetting& each : plan.settings)
+    text +=
+        " " + each.name + "=" +
+        (each.is_duration ? plan_duration_text(Duration(each.value)) : std::to_string(each.value));
+  return text;
+}
+
 std::string run_name(const SeedReport& report) {
   return report.is_replay ? "the plan" : "seed " + std::to_string(report.seed);
 }
@@ -151,6 +162,7 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   if (options.record) options.record(final_record(world, record, clients));
   report.counts = record.counts;
   complete_report(world, nemesis, report);
+  if (report.violation) report.swarm += describe_settings(world.swarm());
   if (recorder != nullptr) add_recording(*recorder, report);
   return report;
 }

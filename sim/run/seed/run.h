@@ -78,6 +78,9 @@ struct SeedReport {
   Duration cpu_time{};  // Filled in by a sweep.
 };
 
+// A line, after a newline, with all that differs from the defaults, as the settings of a plan.
+std::string describe_settings(const Swarm& swarm);
+
 // "seed 7", or "the plan".
 std::string run_name(const SeedReport& report);
 

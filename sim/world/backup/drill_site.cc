@@ -247,7 +247,11 @@ void DrillSite::expect_restored(const api::AutoRestoreOptions& restore, const st
 
 bool DrillSite::expect(Rule rule, bool holds, const std::string& otherwise) {
   site_.violations.judged(rule);
-  if (!holds) site_.violations.report(began_, rule, otherwise);
+  if (!holds) {
+    std::string text = otherwise;
+    for (const auto& cluster : clusters_) text += cluster->state_line();
+    site_.violations.report(began_, rule, std::move(text));
+  }
   return !site_.violations.any();
 }
 

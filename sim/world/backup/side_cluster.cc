@@ -212,4 +212,22 @@ void SideCluster::reopening(Machine& machine, const node::End& reason) {
   if (reason.kind != node::End::Kind::reopen) process_ended(machine, reason);
 }
 
+std::string SideCluster::state_line() const {
+  std::string id = "that is stopped";
+  std::string nodes;
+  for (const auto& machine : machines_) {
+    nodes += (nodes.empty() ? ": " : "; ") + machine->name();
+    if (!machine->running()) {
+      nodes += " is down";
+      continue;
+    }
+    const raft::Core& core = machine->node().core();
+    id = to_string(core.membership().cluster).substr(0, 8);
+    nodes +=
+        fmt::format("{} in term {}, applied {}", core.role() == raft::Role::leader ? " leads" : "",
+                    core.term().value, machine->node().applied().value);
+  }
+  return std::string(kOtherClusterLine) + id + nodes;
+}
+
 }  // namespace lockstep::sim

@@ -83,6 +83,8 @@ class SideCluster final : public MachineHost {
   [[nodiscard]] std::size_t store_client(std::size_t index) const {
     return shape_.store_client + index;
   }
+  // A line for the text of a violation, with the state of each node.
+  [[nodiscard]] std::string state_line() const;
   [[nodiscard]] bool is_ready() const;
   [[nodiscard]] std::optional<std::size_t> leader() const;
   [[nodiscard]] const BackupProcess& process(std::size_t index) const { return *processes_[index]; }
