@@ -13,6 +13,7 @@
 #include "sim/features/lifecycle/reopen_drill.h"
 #include "sim/features/lifecycle/stall_drill.h"
 #include "sim/features/lifecycle/stop_drill.h"
+#include "sim/features/sql/undo_drill.h"
 #include "sim/world/availability.h"
 #include "sim/world/backup/archive_drills.h"
 #include "sim/world/backup/choice_drills.h"
@@ -78,6 +79,11 @@ void vary_sizes(Rng& rng, Swarm& swarm) {
     if (row.is_disruptive) swarm.tunables.erase(std::string(row.name));
 }
 
+void vary_foreign_keys(Rng& rng, Swarm& swarm) {
+  vary_sizes(rng, swarm);
+  swarm.node.database.foreign_keys = rng.chance(2, 3);
+}
+
 // These drills start clusters of their own.
 void vary_side_clusters(Rng& rng, Swarm& swarm) {
   vary_sizes(rng, swarm);
@@ -130,6 +136,7 @@ constexpr auto kDrills = std::to_array<DrillRow>({
     {"statistics_drill", 10, 1, vary_sizes, run_statistics_drill},
     {"backup_drill", 35, 1, vary_side_clusters, run_backup_scenes},
     {"archive_drill", 35, 1, vary_side_clusters, run_archive_scenes},
+    {"undo_drill", 20, 1, vary_foreign_keys, run_undo_drill},
     {"stop_drill", 20, 1, vary_restarts, run_stop_drill},
     {"drain_drill", 30, 1, vary_stops, run_drain_drill},
     {"removal_drill", 30, 3, vary_removals, run_removal_drill},

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/features/feature.h"
+#include "sim/world/feature.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {

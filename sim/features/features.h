@@ -4,7 +4,7 @@
 #include <memory>
 #include <vector>
 
-#include "sim/features/feature.h"
+#include "sim/world/feature.h"
 
 namespace lockstep::sim {
 

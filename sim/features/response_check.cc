@@ -17,9 +17,8 @@ std::string objection_to_response(std::string_view target, const api::Response& 
   const std::string code = JsonCheck(response.body).at("/code");
   if (!is_documented_failure(code, response.status))
     return "the manual has no such code with this status";
-  const HranaErrorRow* const row = find_hrana_error(code);
-  if (row != nullptr && row->effect == ErrorEffect::none &&
-      effect_of_request_error(response.body) == ErrorEffect::unknown)
+  // Other errors may quote what has happened to an earlier request of the stream.
+  if (code == "UNAVAILABLE" && effect_of_request_error(response.body) == ErrorEffect::unknown)
     return "the code promises that it had no effect, and the message does not";
   return "";
 }

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "api/http/message.h"
-#include "sim/features/feature.h"
+#include "sim/world/feature.h"
 
 namespace lockstep::sim {
 

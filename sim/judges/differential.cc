@@ -129,6 +129,13 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
   Unknown unknown = Unknown::nothing;
   for (const ExecutedWrite& write : writes) {
     TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
+    const auto is_generated = [](const wire::Statement& each) {
+      return each.sql.contains(kGeneratedPrefix);
+    };
+    if (!is_load(command) && std::ranges::any_of(command.statements, is_generated)) {
+      unknown = std::max(unknown, Unknown::counters);
+      continue;
+    }
     if (write.is_of_stream) {
       // A stream has counters of its own. Its client checks its results.
       if (unknown != Unknown::all) follow_stream(write, entry.index);
@@ -243,7 +250,7 @@ Result<std::string> Differential::table_difference() {
   TRY_ASSIGN(std::string bytes, file());
   auto found = PlainSqlite(std::move(bytes)).tables();
   for (auto& [name, rows] : plain_->tables()) {
-    if (name.starts_with(kHranaPrefix)) continue;
+    if (name.starts_with(kHranaPrefix) || name.starts_with(kGeneratedPrefix)) continue;
     if (name == PlanRows::kTable && excluded("query plans of writes")) {
       plan_rows_.hide_values(found[name]);
       plan_rows_.hide_values(rows);

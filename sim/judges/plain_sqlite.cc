@@ -452,7 +452,8 @@ std::map<std::string, sql::CommandResult> PlainSqlite::tables() {
   all["sqlite_schema"] =
       ask("SELECT name, sql, (SELECT * FROM pragma_user_version) FROM sqlite_schema WHERE name NOT "
           "LIKE 'sqlite%' AND tbl_name NOT GLOB '" +
-          std::string(kHranaPrefix) + "*' ORDER BY name");
+          std::string(kHranaPrefix) + "*' AND tbl_name NOT GLOB '" + kGeneratedPrefix +
+          "*' ORDER BY name");
   const sql::CommandResult list =
       ask("SELECT name, format('SELECT %s* FROM \"%w\" ORDER BY 1', iif(wr, '', 'rowid,'), name) "
           "FROM pragma_table_list WHERE type IN ('table', 'virtual') AND name NOT LIKE 'sqlite%'");

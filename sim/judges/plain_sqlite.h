@@ -22,6 +22,8 @@ namespace lockstep::sim {
 
 // The Hrana workload (sim/clients/hrana/) has its own oracle. Its objects have this prefix.
 inline constexpr char kHranaPrefix[] = "hr_";
+// Likewise for the generated programs (sim/features/sql/), which have their own oracle.
+inline constexpr char kGeneratedPrefix[] = "gen_";
 
 // A value of the current row.
 sql::Cell plain_cell(sqlite3_stmt* row, int column);

@@ -102,6 +102,7 @@ Swarm draw_seed_swarm(std::uint64_t seed) {
   Rng rng = Rng(seed).derive("availability");
   const bool is_taken = swarm.any_fault() ? rng.chance(1, 12) : rng.chance(2, 3);
   if (is_taken) return draw_availability_swarm(rng);
+  draw_generated_programs(Rng(seed).derive("generated programs in use"), swarm);
   draw_versions(Rng(seed).derive("versions"), swarm);
   draw_tunables(Rng(seed).derive("tunables"), swarm);
   draw_aimed_faults(Rng(seed).derive("aimed faults in use"), swarm);

@@ -251,16 +251,7 @@ void draw_key_expiry(Rng rng, Swarm& swarm) {
                               .age_ms = pick<std::int64_t>(rng, {300, 3'000})};
 }
 
-void draw_interactive(Rng rng, Swarm& swarm) {
-  // Generated SQL reads the whole schema, and its oracle does not follow the Hrana clients.
-  swarm.hrana_clients = rng.chance(1, 5) && !swarm.draws(Act::any);
-  if (swarm.hrana_clients) swarm.clients = std::min<std::size_t>(swarm.clients, 3);
-  if (rng.chance(1, 12)) {
-    swarm.acts[static_cast<std::size_t>(Act::interactive_lists)] = pick(rng, {40u, 150u});
-    swarm.acts[static_cast<std::size_t>(Act::interactive_bank)] = pick(rng, {10u, 60u});
-  } else if (!swarm.hrana_clients) {
-    return;
-  }
+void draw_stream_settings(Rng& rng, Swarm& swarm) {
   node::StreamOptions& streams = swarm.node.streams;
   streams.idle_timeout = pick(rng, {60, 200, 600}) * milliseconds(1);
   streams.total_timeout = pick(rng, {150, 300'000, 300'000}) * milliseconds(1);
@@ -276,6 +267,19 @@ void draw_interactive(Rng rng, Swarm& swarm) {
   swarm.stream_foreign_keys = swarm.hrana_clients && modes.chance(1, 3);
   // The smallest limit lets no transaction be suspended, and this one only the short ones.
   if (streams.recorded_bytes_max == 100 && modes.chance(2, 3)) streams.recorded_bytes_max = 1'000;
+}
+
+void draw_interactive(Rng rng, Swarm& swarm) {
+  // Generated SQL reads the whole schema, and its oracle does not follow the Hrana clients.
+  swarm.hrana_clients = rng.chance(1, 5) && !swarm.draws(Act::any);
+  if (swarm.hrana_clients) swarm.clients = std::min<std::size_t>(swarm.clients, 3);
+  if (rng.chance(1, 12)) {
+    swarm.acts[static_cast<std::size_t>(Act::interactive_lists)] = pick(rng, {40u, 150u});
+    swarm.acts[static_cast<std::size_t>(Act::interactive_bank)] = pick(rng, {10u, 60u});
+  } else if (!swarm.hrana_clients) {
+    return;
+  }
+  draw_stream_settings(rng, swarm);
 }
 
 // The oracle's copy cannot follow all generated SQL, and large rows would make it slow.
@@ -325,6 +329,18 @@ void limit_generated_sql(Swarm& swarm) {
   swarm.node.database.limits.steps_max = swarm.node.database.limits.write_steps_max = 600'000;
   swarm.lanes.statement_pause_max = milliseconds(1);
   swarm.node.database.step_limit = 3'000;
+}
+
+void draw_generated_programs(Rng rng, Swarm& swarm) {
+  // The first two run ANALYZE, after which the order of a statement's rows may differ from
+  // SQLite's.
+  const bool has_other_sql = swarm.draws(Act::any) || swarm.draws(Act::evolve) ||
+                             swarm.hrana_clients || swarm.changes.enabled || swarm.expires_keys;
+  if (has_other_sql || !rng.chance(2, 5)) return;
+  swarm.generated_programs = true;
+  swarm.clients = std::min<std::size_t>(swarm.clients, 3);
+  swarm.node.database.foreign_keys = rng.chance(1, 2);
+  draw_stream_settings(rng, swarm);
 }
 
 Swarm draw_swarm(Rng rng) {

@@ -203,7 +203,8 @@ struct Swarm {
   bool loads = false;  // See clients/loader.h, dump_loader.h and run/seed/last_load.h.
   // Idempotency keys expire within the run, and only clients/key_sender.h sends any.
   bool expires_keys = false;
-  bool hrana_clients = false;  // See sim/clients/hrana/hrana_clients.h.
+  bool hrana_clients = false;       // See sim/clients/hrana/hrana_clients.h.
+  bool generated_programs = false;  // See sim/features/sql/generated_programs.h.
   // These two are cluster settings. See sim/world/admin/transaction_settings.h.
   bool concurrent_transactions = false;
   bool stream_foreign_keys = false;
@@ -238,6 +239,8 @@ Swarm calm_swarm();
 Swarm draw_swarm(Rng rng);
 // The part of draw_swarm() that sets Swarm::life.
 void draw_life(Rng rng, Swarm& swarm);
+// Adds the generated programs to some of the swarms that have no other SQL workload.
+void draw_generated_programs(Rng rng, Swarm& swarm);
 // Applies the limits that a swarm with Act::any needs.
 void limit_generated_sql(Swarm& swarm);
 // A few lines for people.

@@ -93,6 +93,7 @@ std::string describe_kind(const Swarm& swarm) {
       {swarm.hrana_clients || swarm.draws(Act::interactive_lists) || swarm.applications > 0,
        "transactions"},
       {swarm.draws(Act::any) || swarm.draws(Act::order) || swarm.draws(Act::evolve), "SQL"},
+      {swarm.generated_programs, "generated programs"},
       {swarm.draws(Act::queue), "queue"},
       {swarm.changes.enabled, "changes"},
       {swarm.backups, "backup"},

@@ -20,8 +20,6 @@
 #include "sim/judges/admin/sqlite_file.h"
 #include "sql/backup/origin.h"
 #include "sql/undo/commit_reversal.h"
-#include "wire/command.h"
-#include "wire/staged_file.h"
 
 namespace lockstep::sim {
 namespace {
@@ -86,8 +84,7 @@ class UndoDrill {
       : world_(world),
         inject_fault_(inject_fault),
         rng_(world.rng().derive("commit undo")),
-        image_(std::move(image)),
-        first_entry_(world.raft_oracle().committed().size()) {}
+        image_(std::move(image)) {}
 
   void run() {
     for (unsigned round = 0; round < kDrillRounds; ++round) {
@@ -190,7 +187,7 @@ class UndoDrill {
 
   bool compare_with(SqliteFile& expected) {
     const auto present = present_file();
-    if (!present || is_disturbed()) return false;
+    if (!present) return false;
     const auto contents = [this](SqliteFile& file) {
       Contents all = file.contents(Fidelity::dump, {prefix_ + "customers", prefix_ + "orders",
                                                     prefix_ + "audit", prefix_ + "found"});
@@ -212,7 +209,7 @@ class UndoDrill {
     if (load(*earlier) != true || !write("INSERT INTO @customers(plan) VALUES('newest')", 0))
       return;
     const auto present = present_file();
-    if (!present || is_disturbed()) return;
+    if (!present) return;
     const auto ids = SqliteFile(*present).rows(
         named("SELECT id FROM @customers WHERE plan = 'newest' OR id = 500"));
     world_.violations().judged(kWrongUndo);
@@ -328,30 +325,10 @@ class UndoDrill {
     return image_.at(LogIndex{world_.raft_oracle().committed().size()});
   }
 
-  // A request whose client gave up long ago may still be executed, and replace the database or
-  // change its schema.
-  [[nodiscard]] bool is_disturbed() const {
-    const auto& committed = world_.raft_oracle().committed();
-    for (std::size_t i = first_entry_; i < committed.size(); ++i) {
-      for (const ExecutedWrite& write :
-           world_.write_oracle().writes(LogIndex{i + 1}, committed[i].term)) {
-        const wire::Command command = wire::decode_command(write.command).value();
-        const bool runs_sql = wire::load_form(command) ||
-                              command.kind == wire::CommandKind::execute ||
-                              command.kind == wire::CommandKind::request;
-        if (runs_sql && !write.command.contains(kDrillKey) &&
-            excluded("late writes during an import or an undo"))
-          return true;
-      }
-    }
-    return false;
-  }
-
   bool report(Rule rule, const std::string& problem) {
-    if (!is_disturbed())
-      world_.violations().report(
-          world_.now(), rule,
-          fmt::format("the undo of \"{}\": {}", named(accident_->mistake), problem));
+    world_.violations().report(
+        world_.now(), rule,
+        fmt::format("the undo of \"{}\": {}", named(accident_->mistake), problem));
     return false;
   }
 
@@ -359,7 +336,6 @@ class UndoDrill {
   const std::function<void()>& inject_fault_;
   Rng rng_;
   LogImage image_;
-  const std::size_t first_entry_;
   unsigned requests_ = 0;
   // Of the present round.
   std::string prefix_;

@@ -15,8 +15,6 @@
 #include "sim/clients/admin/table_undo.h"
 #include "sim/clients/answer.h"
 #include "sql/restore/candidate.h"
-#include "wire/command.h"
-#include "wire/staged_file.h"
 
 namespace lockstep::sim {
 namespace {
@@ -176,7 +174,6 @@ class Importer {
   bool perform(Import import) {
     if (rng_.chance(1, 3) && !import.body.starts_with("\x1f\x8b"))
       import.body = gzip_of(import.body);
-    const std::size_t committed_before = current_since_;
     const std::string key = fmt::format("import {}", ++imports_);
     LoadOutcome outcome = LoadOutcome::not_loaded;
     Exchange last;
@@ -202,15 +199,13 @@ class Importer {
       return report("invalid restore acknowledged", told + " must be refused");
     if (outcome == LoadOutcome::invalid && import.expected)
       return report(import.rule, told + " was refused, but plain SQLite accepts it");
-    if (outcome == LoadOutcome::unknown && import.expected)
-      return check_atomic(import, committed_before, key, told);
+    if (outcome == LoadOutcome::unknown && import.expected) return check_atomic(import, told);
     const Contents expected =
         is_loaded_ ? std::move(*import.expected) : SqliteFile(current_).contents(import.fidelity);
     if (!read_current()) return false;
     world_.violations().judged(import.rule);
     SqliteFile state(current_);
     const std::string differs = contents_difference(state.contents(import.fidelity), expected);
-    if (has_other_writes(committed_before, key)) return false;
     if (!differs.empty()) return report(import.rule, fmt::format("after {}: {}", told, differs));
     if (!is_loaded_) return true;
     // The index may still be wrong, so the imports end here.
@@ -220,14 +215,13 @@ class Importer {
     const auto integrity = state.rows("PRAGMA integrity_check");
     if (integrity.empty() || integrity[0][0] != "ok")
       return report(import.rule, fmt::format("after {}, the database fails integrity_check", told));
-    return check_backup(committed_before, key);
+    return check_backup();
   }
 
   // The load may still take effect later, so the imports end after this check.
-  bool check_atomic(const Import& import, std::size_t committed_before, const std::string& key,
-                    const std::string& told) {
+  bool check_atomic(const Import& import, const std::string& told) {
     const Contents before = SqliteFile(current_).contents(import.fidelity);
-    if (!read_current() || has_other_writes(committed_before, key)) return false;
+    if (!read_current()) return false;
     world_.violations().judged(import.rule);
     const Contents after = SqliteFile(current_).contents(import.fidelity);
     const std::string differs = contents_difference(after, *import.expected);
@@ -236,33 +230,15 @@ class Importer {
   }
 
   // The foreign schemas have much that the workload's tables lack.
-  bool check_backup(std::size_t committed_before, const std::string& key) {
+  bool check_backup() {
     const BackupForm form = BackupForm::draw(rng_);
     std::string file;
-    if (!download(form, file) || has_other_writes(committed_before, key)) return false;
+    if (!download(form, file)) return false;
     const std::string differs = contents_difference(SqliteFile(file).contents(form.fidelity()),
                                                     form.contents_for(current_));
     return differs.empty() ||
            report("backup differs from the committed state",
                   fmt::format("GET {} after a load: {}", form.target(), differs));
-  }
-
-  // A request whose client gave up long ago may still be executed.
-  [[nodiscard]] bool has_other_writes(std::size_t after, const std::string& key) const {
-    const auto& committed = world_.raft_oracle().committed();
-    for (std::size_t i = after; i < committed.size(); ++i) {
-      for (const ExecutedWrite& write :
-           world_.write_oracle().writes(LogIndex{i + 1}, committed[i].term)) {
-        const wire::Command command = wire::decode_command(write.command).value();
-        const auto form = wire::load_form(command);
-        // /boot takes no key, and only its own client sends files now.
-        const bool is_other = form ? *form != wire::LoadForm::file && !write.command.contains(key)
-                                   : command.kind == wire::CommandKind::execute ||
-                                         command.kind == wire::CommandKind::request;
-        if (is_other && excluded("late writes during an import or an undo")) return true;
-      }
-    }
-    return false;
   }
 
   Exchange send(const Import& import, const std::string& key, bool with_fault) {

@@ -289,10 +289,6 @@ Drafts SqlGenerator::write() {
     }
     case 7:
       return {writing("INSERT INTO hr_extra(op) VALUES(?)", {tag()})};
-    case 8:
-      // This fails at its second row. SQLite keeps the first one only inside a transaction.
-      return {writing("INSERT OR IGNORE INTO hr_tags VALUES(?, 1, ?), ('z', 'two', 0)",
-                      {code + std::to_string(account), tag()})};
     default:
       return {write_item()};
   }

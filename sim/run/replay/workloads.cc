@@ -3,9 +3,10 @@
 #include <array>
 
 #include "base/check.h"
-#include "sim/clients/hrana/session_clients.h"
+#include "sim/clients/hrana/repeating_client.h"
 #include "sim/clients/hrana/slow_forwards.h"
 #include "sim/clients/queued.h"
+#include "sim/features/sql/generated_programs.h"
 
 namespace lockstep::sim {
 namespace {
@@ -21,11 +22,13 @@ constexpr std::string_view kChangeFeed = "change_feed";
 constexpr std::string_view kAvailabilityProbe = "availability_probe";
 constexpr std::string_view kQueueCancellations = "queue_cancellations";
 constexpr std::string_view kSlowForwards = "slow_forwards";
+constexpr std::string_view kRepeatedRequests = "repeated_requests";
+// Plans of 0.4.0 have this name for the generated programs.
 constexpr std::string_view kSessionClients = "session_clients";
-constexpr std::array kWorkloadNames = {kInvalidRestores,    kAdminRequests,     kLeaderTransfers,
-                                       kSqlDumps,           kExpiringKeys,      kHranaClients,
-                                       kChangeFeed,         kAvailabilityProbe, kPrograms,
-                                       kQueueCancellations, kSlowForwards,      kSessionClients};
+constexpr std::array kWorkloadNames = {
+    kInvalidRestores, kAdminRequests,  kLeaderTransfers,   kSqlDumps,        kExpiringKeys,
+    kHranaClients,    kChangeFeed,     kAvailabilityProbe, kPrograms,        kQueueCancellations,
+    kSlowForwards,    kSessionClients, kGeneratedPrograms, kRepeatedRequests};
 
 }  // namespace
 
@@ -53,11 +56,15 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
   if (forwards && swarm.any_fault() && swarm.disturbed == Disturbed::anything &&
       Rng(seed).derive("slow forwards").chance(swarm.hrana_clients ? 3 : 2, 4))
     wanted.push_back(kSlowForwards);
-  if (has_session_clients(seed, swarm)) wanted.push_back(kSessionClients);
+  if (swarm.generated_programs) wanted.push_back(kGeneratedPrograms);
+  if (swarm.generated_programs && swarm.node.versions.max >= wire::kLatencyVersion &&
+      Rng(seed).derive("repeated requests").chance(1, 3))
+    wanted.push_back(kRepeatedRequests);
   return wanted;
 }
 
 void Workloads::start(std::string_view name, TimePoint until) {
+  if (name == kSessionClients) name = kGeneratedPrograms;
   for (const auto& feature : features_)
     if (feature->workload() == name) return feature->start(world_, until);
   if (name == kInvalidRestores) return loader_.start(until);
@@ -70,7 +77,7 @@ void Workloads::start(std::string_view name, TimePoint until) {
   if (name == kChangeFeed) return change_client_.start(until);
   if (name == kQueueCancellations) return start_queue_cancellations(world_, until);
   if (name == kSlowForwards) return start_slow_forwards(world_, until);
-  if (name == kSessionClients) return start_session_clients(world_, until);
+  if (name == kRepeatedRequests) return start_repeating_client(world_, until);
   CHECK(name == kExpiringKeys);
   key_sender_.start(until);
 }

@@ -1,9 +1,11 @@
-#include "tests/sim/statements/random_sql.h"
+#include "sim/features/sql/random_sql.h"
+
+#include <utility>
+
+#include "sim/judges/plain_sqlite.h"
 
 namespace lockstep::sim {
 namespace {
-
-constexpr int kTables = 3;
 
 // The elements of a braced list are evaluated in order, unlike the operands of +.
 std::string concatenate(std::initializer_list<std::string> parts) {
@@ -14,16 +16,25 @@ std::string concatenate(std::initializer_list<std::string> parts) {
 
 }  // namespace
 
+std::string RandomSql::table_name(std::uint64_t number) {
+  return kGeneratedPrefix + std::to_string(number);
+}
+
 std::string RandomSql::pick(std::initializer_list<const char*> choices) {
   return choices.begin()[rng_.below(choices.size())];
 }
 
 std::string RandomSql::table() {
-  return "t" + std::to_string(rng_.below(kTables));
+  return table_name(rng_.below(kTables));
 }
 
 std::string RandomSql::number() {
   return std::to_string(rng_.between(1, 9));
+}
+
+std::string RandomSql::key() {
+  if (generates_keys_ && rng_.chance(1, 4)) return "NULL";
+  return rng_.chance(1, 12) ? "'x'" : std::to_string(rng_.between(1, 20));
 }
 
 std::string RandomSql::value() {
@@ -60,6 +71,8 @@ std::string RandomSql::create_table(const std::string& name) {
 }
 
 std::string RandomSql::create_trigger(const std::string& name) {
+  // A trigger that adds a row for each row would make the tables grow exponentially.
+  const bool generated_keys = std::exchange(generates_keys_, false);
   const std::string event = pick({"INSERT", "UPDATE", "DELETE"});
   std::string text = concatenate({"CREATE TRIGGER ", name, pick({" BEFORE ", " AFTER "}), event,
                                   " ON ", table(), " BEGIN ", write(), ";"});
@@ -67,24 +80,30 @@ std::string RandomSql::create_trigger(const std::string& name) {
     text += concatenate({" SELECT RAISE(",
                          pick({"IGNORE", "ABORT, 'no'", "FAIL, 'no'", "ROLLBACK, 'no'"}),
                          ") WHERE ", event == "INSERT" ? "new" : "old", ".id >= ", number(), ";"});
+  generates_keys_ = generated_keys;
   return text + " END";
 }
 
 std::vector<std::string> RandomSql::schema() {
   std::vector<std::string> all;
-  for (int i = 0; i < kTables; ++i) all.push_back(create_table("t" + std::to_string(i)));
+  // A foreign key can keep a table from being dropped before its children are.
+  for (std::uint64_t i = 0; i < 2 * kTables; ++i)
+    all.push_back("DROP TABLE IF EXISTS " + table_name(i % kTables));
+  for (std::uint64_t i = 0; i < kTables; ++i) all.push_back(create_table(table_name(i)));
   // Most rows satisfy every constraint, and `a * 1.5` is an integer in the first one.
   for (int id = 2; id <= 8; ++id)
-    for (int i = 0; i < kTables; ++i)
-      all.push_back(concatenate({"INSERT INTO t", std::to_string(i), " VALUES(", std::to_string(id),
+    for (std::uint64_t i = 0; i < kTables; ++i)
+      all.push_back(concatenate({"INSERT INTO ", table_name(i), " VALUES(", std::to_string(id),
                                  ", ", std::to_string(id), ", ", number(), ")"}));
   for (std::uint64_t i = rng_.below(3); i > 0; --i)
-    all.push_back(create_trigger("g" + std::to_string(i)));
+    all.push_back(create_trigger(table_name(i) + "_trigger"));
   return all;
 }
 
 std::string RandomSql::condition() {
   if (rng_.chance(1, 2)) return "";
+  if (rng_.chance(1, 4))
+    return concatenate({" WHERE id ", pick({"IN", "NOT IN"}), " (SELECT b FROM ", table(), ")"});
   return concatenate({" WHERE ", pick({"id", "a"}), pick({" < ", " > ", " = "}), number()});
 }
 
@@ -95,17 +114,17 @@ std::string RandomSql::insert(const std::string& verb) {
                                " ORDER BY id LIMIT 4"});
   text += "VALUES";
   for (std::uint64_t rows = rng_.between(1, 4); rows > 0; --rows)
-    text += concatenate({"(", rng_.chance(1, 12) ? "'x'" : std::to_string(rng_.between(1, 20)),
-                         ", ", value(), ", ", value(), rows > 1 ? "), " : ")"});
+    text += concatenate({"(", key(), ", ", value(), ", ", value(), rows > 1 ? "), " : ")"});
   if (rng_.chance(1, 5)) text += " ON CONFLICT DO UPDATE SET a = " + value();
   return text;
 }
 
 std::string RandomSql::update(const std::string& verb) {
-  return concatenate({verb, " ", table(), " SET ",
-                      pick({"a = a * 1.5", "b = b * 1.5", "a = b", "b = 5 - b", "id = id + 1",
-                            "a = nullif(a, 7)", "b = abs(-9223372036854775807 - (id > 4))"}),
-                      condition()});
+  return concatenate(
+      {verb, " ", table(), " SET ",
+       pick({"a = a * 1.5", "b = b * 1.5", "a = b", "b = b + 1", "b = 3", "b = 5 - b",
+             "id = id + 1", "a = nullif(a, 7)", "b = abs(-9223372036854775807 - (id > 4))"}),
+       condition()});
 }
 
 std::string RandomSql::write() {
@@ -120,11 +139,35 @@ std::string RandomSql::statement() {
   return concatenate({write(), rng_.chance(1, 6) ? " RETURNING id" : ""});
 }
 
+std::string RandomSql::query() {
+  switch (rng_.below(5)) {
+    case 0:
+      return concatenate({"SELECT * FROM ", table(), condition(), " ORDER BY id"});
+    case 1:
+      return concatenate(
+          {"SELECT count(*), max(", pick({"id", "a", "b"}), ") FROM ", table(), condition()});
+    case 2:
+      return concatenate({"SELECT x.id, y.b FROM ", table(), " x ", pick({"JOIN ", "LEFT JOIN "}),
+                          table(), " y ON y.", pick({"id", "a"}),
+                          " = x.b ORDER BY x.id, y.id LIMIT 8"});
+    default:
+      return dump();
+  }
+}
+
+std::string RandomSql::schema_change() {
+  const std::string name = table();
+  if (rng_.chance(1, 4))
+    return concatenate({"ALTER TABLE ", name, " ADD COLUMN d INT DEFAULT ", number()});
+  return rng_.chance(1, 2) ? "DROP TRIGGER " + name + "_trigger"
+                           : create_trigger(name + "_trigger");
+}
+
 std::string RandomSql::dump() {
   constexpr char kRow[] = "format(' (%s,%s,%s)', quote(id), quote(a), quote(b))";
   std::string text = "SELECT ''";
-  for (int i = 0; i < kTables; ++i) {
-    const std::string name = "t" + std::to_string(i);
+  for (std::uint64_t i = 0; i < kTables; ++i) {
+    const std::string name = table_name(i);
     text += concatenate({" || ' ", name, ":' || (SELECT coalesce(group_concat(", kRow,
                          ", ''), '') FROM (SELECT * FROM ", name, " ORDER BY id))"});
   }

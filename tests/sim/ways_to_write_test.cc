@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "tests/sim/statements/random_sql.h"
+#include "sim/features/sql/random_sql.h"
 #include "tests/sim/support/member_drama.h"
 
 namespace lockstep::sim {

@@ -1,5 +1,5 @@
 // A Feature is one subject of the simulator, with its clients and its oracles. Every seed and plan
-// has one object of each feature in features.cc. All of its functions are optional.
+// has one object of each feature in sim/features/features.cc. All of its functions are optional.
 #pragma once
 
 #include <string_view>

@@ -1,0 +1,87 @@
+#include "sim/features/sql/connection.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "sim/clients/admin/probe.h"
+
+namespace lockstep::sim::generated {
+
+void Connection::send(api::Request request, bool has_session_reads, Done done) {
+  const bool has_key =
+      std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
+  request_ = std::move(request);
+  has_session_reads_ = has_session_reads;
+  done_ = std::move(done);
+  delivery_ = {.oldest = committed()};
+  if (has_session_reads) add_position();
+  const Duration pause = microseconds(rng_.below(rng_.chance(1, 5) ? 20'000 : 500));
+  world_.queue().after(pause, [this, has_key] { attempt(has_key ? 3 : 1); });
+}
+
+void Connection::add_position() {
+  request_ = position_.added_to(std::move(request_));
+  const std::optional<LogIndex> index = position_.index();
+  if (!index) return;
+  if (!rng_.chance(1, 8)) {
+    delivery_.oldest = *index;
+    return;
+  }
+  // Each of these must make the reads of the request linearizable.
+  const std::string& cluster = position_.cluster();
+  request_.headers.back().second =
+      one_of<std::string>(rng_, {std::string(cluster.size(), 'f') + ".1", cluster + ".4000000000",
+                                 cluster + ".0", cluster + ".1x", "1"});
+}
+
+// A wrong read shows only at a node that has not applied what the client has seen.
+std::size_t Connection::draw_node() {
+  std::size_t node = rng_.below(world_.size());
+  if (rng_.chance(1, 4)) return world_.deposed_leader().value_or(node);
+  if (rng_.chance(2, 3)) return rng_.chance(1, 2) ? node : world_.leader().value_or(node);
+  LogIndex lowest{UINT64_MAX};
+  for (std::size_t i = 0; i < world_.size(); ++i) {
+    const Machine& machine = world_.machine(i);
+    if (!machine.running() || machine.node().applied() >= lowest) continue;
+    lowest = machine.node().applied();
+    node = i;
+  }
+  return node;
+}
+
+void Connection::attempt(unsigned attempts_left) {
+  world_.clients().send(draw_node(), request_, world_.swarm().client_timeout,
+                        [this, attempts_left](Exchange exchange) {
+                          // A proxy loses some responses, so that requests with a key are often
+                          // repeated.
+                          if (rng_.chance(1, attempts_left > 1 ? 4 : 30)) exchange = {};
+                          if (attempts_left > 1 && (exchange.fate != Fate::answered ||
+                                                    exchange.response.status >= 500)) {
+                            delivery_.is_repeated = true;
+                            return attempt(attempts_left - 1);
+                          }
+                          delivery_.exchange = std::move(exchange);
+                          delivery_.newest = committed();
+                          if (has_session_reads_) take_position();
+                          std::exchange(done_, nullptr)(std::exchange(delivery_, {}));
+                        });
+}
+
+void Connection::take_position() {
+  const bool had_position = position_.index().has_value();
+  position_.update(delivery_.exchange);
+  const std::optional<LogIndex> index = position_.index();
+  if (!index) return;
+  // A client without a position may have seen any commit, so its next position must cover all.
+  if (*index > delivery_.newest || (!had_position && *index < delivery_.oldest))
+    world_.violations().report(
+        world_.now(), "session read misses what its client saw",
+        fmt::format("a client got the position {}; expected one from {} to {}", index->value,
+                    delivery_.oldest.value, delivery_.newest.value));
+  delivery_.newest = *index;
+}
+
+}  // namespace lockstep::sim::generated
