@@ -250,7 +250,11 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     if (!prefer({target_})) return false;
     Stream stream{.entry = rng_.below(world_.size())};
     run_sql(stream, "CREATE TEMP TABLE scratch(v)");
-    transact(stream, kPreferenceLongWork);
+    // In half of the scenes, the transfer is due while the stream has no transaction.
+    const Duration idle = rng_.chance(1, 2) ? kPreferenceLongWork - seconds(1) : Duration::zero();
+    world_.run_for(idle);
+    run_sql(stream, "INSERT INTO scratch VALUES(1)");
+    transact(stream, kPreferenceLongWork - idle);
     return expect_lead({});
   }
 

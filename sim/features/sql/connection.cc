@@ -41,7 +41,8 @@ void Connection::add_position() {
 std::size_t Connection::draw_node() {
   std::size_t node = rng_.below(world_.size());
   if (rng_.chance(1, 4)) return world_.deposed_leader().value_or(node);
-  if (rng_.chance(2, 3)) return rng_.chance(1, 2) ? node : world_.leader().value_or(node);
+  if (rng_.chance(has_session_reads_ ? 1 : 2, 3))
+    return rng_.chance(1, 2) ? node : world_.leader().value_or(node);
   LogIndex lowest{UINT64_MAX};
   for (std::size_t i = 0; i < world_.size(); ++i) {
     const Machine& machine = world_.machine(i);
@@ -71,6 +72,11 @@ void Connection::attempt(unsigned attempts_left) {
 }
 
 void Connection::take_position() {
+  constexpr Rule kRule{"session read misses what its client saw"};
+  // A node that only relays a response does not know what it shows, and must add no position.
+  if (const std::string all = header_of(delivery_.exchange.response, "X-Lockstep-Position");
+      all.contains(','))
+    return world_.violations().report(world_.now(), kRule, "a response has two positions: " + all);
   const bool had_position = position_.index().has_value();
   position_.update(delivery_.exchange);
   const std::optional<LogIndex> index = position_.index();
@@ -78,7 +84,7 @@ void Connection::take_position() {
   // A client without a position may have seen any commit, so its next position must cover all.
   if (*index > delivery_.newest || (!had_position && *index < delivery_.oldest))
     world_.violations().report(
-        world_.now(), "session read misses what its client saw",
+        world_.now(), kRule,
         fmt::format("a client got the position {}; expected one from {} to {}", index->value,
                     delivery_.oldest.value, delivery_.newest.value));
   delivery_.newest = *index;

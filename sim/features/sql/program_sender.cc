@@ -204,6 +204,7 @@ void ProgramSender::run_autocommit(std::vector<hrana::Statement> statements, Kin
   hrana::Operation operation{.kind = kind};
   for (hrana::Statement& statement : statements) {
     Unit& unit = new_unit();
+    unit.follows = unit.number > first;
     if (statement.role == Role::write) statement.sql += unit.tag();
     unit.steps.push_back({statement});
     operation.sql += statement.sql + ";\n";

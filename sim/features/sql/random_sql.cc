@@ -38,7 +38,7 @@ std::string RandomSql::key() {
 }
 
 std::string RandomSql::value() {
-  return rng_.chance(4, 5) ? number() : pick({"NULL", "'n/a'", "2.5", "-1"});
+  return rng_.chance(4, 5) ? number() : pick({"NULL", "'n/a'", "'N/A'", "2.5", "-1"});
 }
 
 std::string RandomSql::conflict_clause() {
@@ -47,7 +47,7 @@ std::string RandomSql::conflict_clause() {
 }
 
 std::string RandomSql::column(const std::string& name, std::uint64_t odds) {
-  std::string text = name + " INT";
+  std::string text = name + pick({" INT", " INT", " INT", " TEXT COLLATE NOCASE"});
   if (rng_.chance(odds, 8)) text += " NOT NULL" + conflict_clause();
   if (rng_.chance(odds, 8)) text += " UNIQUE" + conflict_clause();
   if (rng_.chance(odds, 8)) text += " CHECK(" + name + " > 0)";
@@ -94,7 +94,7 @@ std::vector<std::string> RandomSql::schema() {
   for (int id = 2; id <= 8; ++id)
     for (std::uint64_t i = 0; i < kTables; ++i)
       all.push_back(concatenate({"INSERT INTO ", table_name(i), " VALUES(", std::to_string(id),
-                                 ", ", std::to_string(id), ", ", number(), ")"}));
+                                 ", ", std::to_string(id), ", ", value(), ")"}));
   for (std::uint64_t i = rng_.below(3); i > 0; --i)
     all.push_back(create_trigger(table_name(i) + "_trigger"));
   return all;
@@ -120,11 +120,11 @@ std::string RandomSql::insert(const std::string& verb) {
 }
 
 std::string RandomSql::update(const std::string& verb) {
-  return concatenate(
-      {verb, " ", table(), " SET ",
-       pick({"a = a * 1.5", "b = b * 1.5", "a = b", "b = b + 1", "b = 3", "b = 5 - b",
-             "id = id + 1", "a = nullif(a, 7)", "b = abs(-9223372036854775807 - (id > 4))"}),
-       condition()});
+  return concatenate({verb, " ", table(), " SET ",
+                      pick({"a = a * 1.5", "b = b * 1.5", "a = b", "b = b + 1", "b = 3",
+                            "b = upper(b)", "b = 5 - b", "id = id + 1", "a = nullif(a, 7)",
+                            "b = abs(-9223372036854775807 - (id > 4))"}),
+                      condition()});
 }
 
 std::string RandomSql::write() {

@@ -36,6 +36,7 @@ struct Unit {
   Claim claim = Claim::unknown;
   // The errors in the response to a request to /db/, whose steps are not seen one by one.
   std::optional<std::vector<std::string>> errors = {};
+  bool follows = false;  // The unit before it is of the same request.
   bool has_session_reads = false;
   LogIndex began = {};                     // The commit index when it was first sent.
   LogIndex oldest = {};                    // Its reads must see all commits up to this index.

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <span>
 #include <utility>
@@ -39,25 +40,21 @@ bool has_met_full_disk(const sql::CommandResult& result) {
          });
 }
 
-// The last rowid belongs to a stream, and not to a unit.
-std::string text_without_rowid(hrana::Outcome outcome) {
-  outcome.rowid.clear();
-  return outcome.text();
-}
-
 // Runs the first `count` steps, and returns how the results differ from the client's, or "".
 std::string replay(hrana::PlainSession& session, const Unit& unit, std::size_t count) {
   session.run({.sql = fmt::format("PRAGMA foreign_keys = {}", unit.foreign_keys)});
+  session.set_last_rowid(0);
   std::string differs;
   std::vector<std::string> errors;
   for (const UnitStep& step : std::span(unit.steps).first(count)) {
     hrana::Outcome outcome = session.run(step.statement);
     // SQLite shows the column of the internal query that checks a STRICT table's rows.
     if (step.statement.sql.starts_with("ALTER")) outcome.columns.clear();
-    if (step.seen && text_without_rowid(*step.seen) != text_without_rowid(outcome)) {
-      differs =
-          fmt::format("{:.150}: {}", step.statement.sql,
-                      difference(text_without_rowid(*step.seen), text_without_rowid(outcome)));
+    // The last rowid may be that of an earlier unit of the stream.
+    if (step.seen && unit.follows && session.last_rowid() == 0) outcome.rowid = step.seen->rowid;
+    if (step.seen && step.seen->text() != outcome.text()) {
+      differs = fmt::format("{:.150}: {}", step.statement.sql,
+                            difference(step.seen->text(), outcome.text()));
       break;
     }
     if (outcome.is_ok()) continue;
@@ -124,7 +121,7 @@ class UnitOracle {
            at + "it ran again");
     const std::string differs = replay(session_, unit, unit.steps.size());
     expect(kResultRule, unit, differs.empty(), at + differs);
-    logged_.insert(unit.number);
+    logged_[unit.number] = states_.files.size();
     states_.files.push_back(session_.file());
     indexes_.push_back(index);
     const std::string before =
@@ -162,8 +159,12 @@ class UnitOracle {
 
   void find_state(const Unit& unit, std::size_t count) {
     const LogIndex newest = std::max(unit.steps[count - 1].newest, unit.oldest);
+    std::size_t oldest = state_at(unit.oldest);
+    if (unit.follows && units_[unit.number - 1].claim == Unit::Claim::committed &&
+        logged_.contains(unit.number - 1))
+      oldest = std::max(oldest, logged_.at(unit.number - 1));
     std::string differs;
-    for (std::size_t state = state_at(newest) + 1; state-- > state_at(unit.oldest);) {
+    for (std::size_t state = state_at(newest) + 1; state-- > oldest;) {
       session_.load(states_.files[state], states_.staging);
       const std::string found = replay(session_, unit, count);
       if (found.empty() || differs.empty()) differs = found;
@@ -179,9 +180,9 @@ class UnitOracle {
   hrana::States states_;           // The empty database, and the one after each unit in the log.
   std::vector<LogIndex> indexes_;  // Of those units.
   hrana::PlainSession session_{false};
-  std::string rows_;  // Of the newest state.
-  std::set<std::size_t> logged_;
-  std::set<std::size_t> effective_;  // The units that have changed rows.
+  std::string rows_;                           // Of the newest state.
+  std::map<std::size_t, std::size_t> logged_;  // The state after each unit in the log.
+  std::set<std::size_t> effective_;            // The units that have changed rows.
 };
 
 }  // namespace
