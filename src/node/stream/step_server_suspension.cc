@@ -46,12 +46,19 @@ bool may_commit(const Step& step) {
 // The owner of a concurrent transaction is not told when that gives way, so several steps may claim
 // to have had the writer. A locking transaction reserves no keys and no rows. It therefore lets a
 // concurrent one pass only if it may have seen that one's commit in an entry that was lost.
-int rank_in_takeover(const Step& step, bool is_locking, const raft::Core& core) {
-  if (!step.holds_writer) return 3;
+//
+// A locking transaction has a stale claim if it was suspended while its owner was silent. Among
+// those that are not committing, the one that saw the latest entry had the writer last.
+std::pair<int, std::uint64_t> rank_in_takeover(const Step& step, bool is_locking,
+                                               const raft::Core& core) {
+  const std::uint64_t earliest_first = step.seen.value;
+  const std::uint64_t latest_first = std::numeric_limits<std::uint64_t>::max() - step.seen.value;
+  if (!step.holds_writer) return {3, earliest_first};
   const bool has_seen_only_kept_entries =
       step.seen < core.first_index() || core.term_at(step.seen).value_or(core.term()) < core.term();
-  if (is_locking && has_seen_only_kept_entries) return 0;
-  return is_locking || may_commit(step) ? 1 : 2;
+  if (is_locking && has_seen_only_kept_entries)
+    return {0, may_commit(step) ? earliest_first : latest_first};
+  return {is_locking || may_commit(step) ? 1 : 2, earliest_first};
 }
 
 }  // namespace
@@ -316,7 +323,7 @@ void StepServer::check_takeover() {
     const Guest& guest = *guests_.at(id);
     const Step& step = guest.running->step;
     const bool is_locking = guest.transaction && guest.transaction->is_locking;
-    return std::tuple(rank_in_takeover(step, is_locking, consensus_.core()), step.seen.value, id);
+    return std::tuple(rank_in_takeover(step, is_locking, consensus_.core()), id);
   });
   for (const StreamId id : collected) {
     Guest& guest = *guests_.at(id);

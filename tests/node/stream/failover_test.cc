@@ -244,6 +244,22 @@ TEST_F(Failover, a_silent_owner_delays_other_writes_by_less_than_a_second) {
   EXPECT_EQ(values(), "a,b,new");
 }
 
+TEST_F(Failover, the_last_holder_of_the_writer_goes_before_a_suspended_transaction) {
+  begin_at_follower();
+  const auto suspended = open();
+  ASSERT_EQ(run_all(suspended, {"BEGIN", "UPDATE t SET v='c' WHERE k=1"}), "ok | ok");
+  world->pause(*owner_, seconds(1));
+  ASSERT_EQ(outcome(send(leader_, kSmall)), "ok");
+  world->run_for(seconds(1));
+  const auto holder = open();
+  ASSERT_EQ(run_all(holder, {"BEGIN IMMEDIATE", kInsert}), "ok | 3");
+  const Pending waiting = start(suspended, {kInsert});
+  world->run_for(milliseconds(50));
+  replace_leader();
+  EXPECT_EQ(run(holder, "COMMIT"), "ok");
+  EXPECT_EQ(wait(waiting), "4");
+}
+
 TEST_F(Failover, a_key_that_another_node_did_not_find_can_never_commit) {
   begin_at_follower();
   const auto id = open();
