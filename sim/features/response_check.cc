@@ -17,8 +17,10 @@ std::string objection_to_response(std::string_view target, const api::Response& 
   const std::string code = JsonCheck(response.body).at("/code");
   if (!is_documented_failure(code, response.status))
     return "the manual has no such code with this status";
-  // Other errors may quote what has happened to an earlier request of the stream.
-  if (code == "UNAVAILABLE" && effect_of_request_error(response.body) == ErrorEffect::unknown)
+  // Other errors may quote what has happened to an earlier request of the stream, and this one may
+  // quote why its last attempt failed.
+  if (code == "UNAVAILABLE" && !response.body.contains("the transaction had no effect") &&
+      effect_of_request_error(response.body) == ErrorEffect::unknown)
     return "the code promises that it had no effect, and the message does not";
   return "";
 }
