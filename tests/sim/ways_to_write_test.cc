@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "sim/features/sql/random_sql.h"
+#include "sql/exec/float_text.h"
 #include "tests/sim/support/member_drama.h"
 
 namespace lockstep::sim {
@@ -28,6 +29,7 @@ class Reference {
     sqlite3* db = nullptr;
     EXPECT_EQ(sqlite3_open(":memory:", &db), SQLITE_OK);
     db_.reset(db);
+    sql::set_float_digits(db, 15);  // As docs/guide/sql.md says.
     run({"PRAGMA foreign_keys = ON"}, true);
   }
 
