@@ -69,7 +69,7 @@ void vary_removals(Rng& rng, Swarm& swarm) {
 
 void vary_restarts(Rng& rng, Swarm& swarm) {
   vary_removals(rng, swarm);
-  swarm.archives = rng.chance(1, 3);
+  swarm.archives = rng.chance(2, 3);
 }
 
 void vary_sizes(Rng& rng, Swarm& swarm) {

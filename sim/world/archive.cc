@@ -199,6 +199,9 @@ void SimArchive::configure(std::size_t machine, node::NodeOptions& options) {
   if (!bucket_) {
     Rng rng = world_.rng().derive("archive target");
     node::ArchivePolicy policy = draw_archive_policy(rng);
+    // A stop under load lasts half a second, in which a shorter interval would upload the tail
+    // anyway.
+    if (world_.swarm().kind() == SeedKind::drill) policy.interval = seconds(2);
     // In these seeds, several bases expire during the run.
     const bool damages_bases = rng.derive("damaged bases").chance(1, 4);
     if (damages_bases) {

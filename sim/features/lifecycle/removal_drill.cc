@@ -234,7 +234,7 @@ class RemovalDrill : public Drill {
 
 void run_removal_drill(World& world) {
   RemovalDrill drill(world);
-  for (int scene = 0; scene < 3; ++scene) drill.run();
+  for (int scene = 0; scene < 6; ++scene) drill.run();
 }
 
 }  // namespace lockstep::sim

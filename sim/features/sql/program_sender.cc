@@ -103,6 +103,7 @@ void ProgramSender::next_program() {
                 std::move(statements), shape);
   }
   has_session_reads_ = rng_.chance(1, 2);
+  if (way == 3 && rng_.chance(1, 2)) return begin_read_only_transaction();
   if (way < 4) return run_autocommit({{.sql = sql_.query()}}, Kind::execute);
   if (way < 7) return open_stream([this] { begin_transaction(); });
   open_stream([this] {
@@ -245,6 +246,14 @@ void ProgramSender::begin_transaction() {
   unsent_.push_back(rng_.chance(1, 8) ? hrana::Statement{Role::rollback, "ROLLBACK"}
                                       : hrana::Statement{Role::commit, "COMMIT" + unit.tag()});
   continue_transaction(unit);
+}
+
+void ProgramSender::begin_read_only_transaction() {
+  unsent_ = {{Role::begin_read_only, "BEGIN TRANSACTION READONLY"}};
+  for (std::uint64_t left = rng_.between(2, 8); left > 0; --left)
+    unsent_.push_back({.sql = rng_.chance(1, 2) ? RandomSql::dump() : sql_.query()});
+  unsent_.push_back({Role::rollback, "ROLLBACK"});
+  continue_transaction(new_unit());
 }
 
 // The client goes on after a statement has failed, and so commits whatever that has left.

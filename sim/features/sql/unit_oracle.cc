@@ -47,7 +47,10 @@ std::string replay(hrana::PlainSession& session, const Unit& unit, std::size_t c
   std::string differs;
   std::vector<std::string> errors;
   for (const UnitStep& step : std::span(unit.steps).first(count)) {
-    hrana::Outcome outcome = session.run(step.statement);
+    // READONLY is libSQL's addition to the syntax.
+    hrana::Outcome outcome = step.statement.role == hrana::Role::begin_read_only
+                                 ? session.run({.sql = "BEGIN"})
+                                 : session.run(step.statement);
     // SQLite shows the column of the internal query that checks a STRICT table's rows.
     if (step.statement.sql.starts_with("ALTER")) outcome.columns.clear();
     // The last rowid may be that of an earlier unit of the stream.
@@ -144,7 +147,8 @@ class UnitOracle {
       const UnitStep& step = unit.steps[i];
       if (!step.seen || step.newest > replayed) break;
       const hrana::Role role = step.statement.role;
-      if (on_snapshot == i && (role == hrana::Role::read || role == hrana::Role::begin))
+      if (on_snapshot == i && (role == hrana::Role::read || role == hrana::Role::begin ||
+                               role == hrana::Role::begin_read_only))
         ++on_snapshot;
       if (step.seen->code == "SQLITE_CONSTRAINT") confirmed = i + 1;
     }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "sim/judges/errors.h"
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::hrana {
@@ -36,11 +37,6 @@ constexpr auto kStatusOfCode =
                                                           {"REQUEST_TOO_LARGE", 413},
                                                           {"SQLITE_ERROR", 400},
                                                           {"SQLITE_FULL", 400}});
-
-bool is_rollback_error(const std::string& code) {
-  return code == "SQLITE_BUSY_SNAPSHOT" || code == "TRANSACTION_TIMEOUT" ||
-         code == "TRANSACTION_ABORTED" || code == "STREAM_EXPIRED";
-}
 
 bool is_resource_error(const std::string& code) {
   return code == "SQLITE_BUSY" || code == "SQLITE_FULL" || code == "SQLITE_NOMEM" ||
