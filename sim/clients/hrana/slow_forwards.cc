@@ -70,6 +70,10 @@ class SlowForwards : public std::enable_shared_from_this<SlowForwards> {
     const auto* const forward = frame ? std::get_if<wire::Forward>(&frame->body) : nullptr;
     if (forward == nullptr) return false;
     if (forward->target == kQueueTarget) return hold_batch(message);
+    if (outlasts_terms_ && forward->attempt() && rng_.chance(1, 2) && is_chosen) {
+      release_in_later_term(forward->term, std::make_shared<Message>(message));
+      return true;
+    }
     const bool is_step = forward->kind == wire::ForwardKind::step;
     const bool is_keyed = is_step && is_keyed_step(*forward) && rng_.chance(1, 2);
     const bool is_for_owner = forward->kind == wire::ForwardKind::to_owner && rng_.chance(1, 4);
@@ -94,6 +98,16 @@ class SlowForwards : public std::enable_shared_from_this<SlowForwards> {
     return true;
   }
 
+  // The request arrives when its receiver leads again, after its sender has taken it for lost.
+  void release_in_later_term(Term term, const std::shared_ptr<Message>& message) {
+    if (world_.now() >= until_) return;
+    if (world_.leader() == message->to && world_.machine(message->to).node().core().term() > term)
+      return release_after(milliseconds(rng_.below(kStepDelayMaxMs)), message);
+    world_.queue().after(milliseconds(100), [self = shared_from_this(), term, message] {
+      self->release_in_later_term(term, message);
+    });
+  }
+
   // Only the earliest release of a message has an effect.
   void release_after(Duration delay, std::shared_ptr<Message> message) {
     world_.queue().at(std::min(world_.now() + delay, until_), [self = shared_from_this(),
@@ -109,6 +123,7 @@ class SlowForwards : public std::enable_shared_from_this<SlowForwards> {
   // In these runs a sender gives up soon, so that more retries overtake a message.
   const bool steps_time_out_ = world_.swarm().tunables.contains("step_timeout");
   const bool batches_time_out_ = world_.swarm().tunables.contains("forward_report_interval");
+  const bool outlasts_terms_ = world_.rng().derive("forwards outlast terms").chance(1, 4);
   Rng rng_;
   SimNetwork::Deliver deliver_;
   std::map<std::pair<std::size_t, std::size_t>, HeldBatch> batches_;  // By sender and receiver.

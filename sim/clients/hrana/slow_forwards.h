@@ -9,7 +9,7 @@ namespace lockstep::sim {
 class World;
 
 // Until `until`, delays some steps of streams, requests for a stream's owner and batches of queued
-// writes.
+// writes. In some runs, a forwarded write also waits until its receiver leads in a later term.
 void start_slow_forwards(World& world, TimePoint until);
 
 }  // namespace lockstep::sim
