@@ -79,7 +79,6 @@ BackupEnd make_copy(Connection& connection) {
 BackupEnd write_vacuumed(Connection& connection, const PutPiece& put) {
   CHECK(!connection.in_transaction());
   BackupEnd end = make_copy(connection);
-  if (end.code != SQLITE_OK) return end;
   const KeptFile& copy = connection.vfs().copy();
   for (std::uint64_t at = 0; at < copy.bytes && end.code == SQLITE_OK;) {
     std::string piece(std::min<std::uint64_t>(kPieceBytes(), copy.bytes - at), '\0');
@@ -90,6 +89,7 @@ BackupEnd write_vacuumed(Connection& connection, const PutPiece& put) {
       end.code = SQLITE_INTERRUPT;
     at += kPieceBytes();
   }
+  // A VACUUM that has failed leaves a partial copy.
   connection.vfs().drop_copy();
   return end;
 }

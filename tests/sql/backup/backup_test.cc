@@ -152,6 +152,15 @@ TEST_F(Backup, vacuum_leaves_out_unused_pages_and_its_file) {
   EXPECT_EQ(rig.query({"DELETE FROM t"}).front(), '?');
 }
 
+TEST_F(Backup, a_vacuum_that_fails_leaves_no_file) {
+  for (std::uint64_t pages = 1; pages <= 4096; pages *= 16) {
+    Rig small{{.temp_bytes_max = pages * 4096}};
+    small.run({"CREATE TABLE t(v)", "INSERT INTO t VALUES(zeroblob(20000000))"});
+    EXPECT_EQ(show(small.reader->query(form("vacuum")).value()), "?!database or disk is full");
+    EXPECT_EQ(small.database->status().temp_bytes, 0U) << pages;
+  }
+}
+
 TEST_F(Backup, vacuum_says_why_there_is_none) {
   Rig small{{.temp_bytes_max = 64 << 10}};
   small.run({"CREATE TABLE t(v)", "INSERT INTO t VALUES(zeroblob(100000))"});
