@@ -91,6 +91,7 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
   if (slot == nullptr) slot = std::make_unique<Guest>(step.stream, step.owner);
   Guest& guest = *slot;
   sweeper_.start();
+  const bool is_sign_of_life = !guest.has_run(step);
   if (auto refusal = admit(guest, step, terms.may_write)) {
     turn_away(std::move(*refusal));
     return erase_if_done(guest);
@@ -101,8 +102,10 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
     guest.show(guest.transaction->record.statements.back().command);
   guest.user = std::move(step.user);
   guest.client = std::move(step.client);
-  guest.is_on_probation = false;
-  guest.suspicion.reset();
+  if (is_sign_of_life) {
+    guest.is_on_probation = false;
+    guest.suspicion.reset();
+  }
   guest.is_relayed = step.is_relayed;
   const Step& admitted =
       guest.running.emplace(Guest::Running{std::move(step), std::move(terms), std::move(done)})

@@ -95,6 +95,8 @@ struct StepServer::Guest {
   void show(const Blob& command) { sql = sql_of(command).substr(0, RequestStatus::kSqlBytesMax); }
   // Another transaction has stalled while this one waited.
   void distrust(Cause cause);
+  // Whether the owner sends the last step again because it has missed the reply.
+  [[nodiscard]] bool has_run(const Step& step) const;
   // The pages of a commit make its rowids and rows visible to later writes.
   [[nodiscard]] bool may_be_repeated() const {
     return transaction && transaction->can_repeat() && !(hold && hold->commits);

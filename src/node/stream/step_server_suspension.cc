@@ -261,6 +261,12 @@ void StepServer::Guest::distrust(Cause cause) {
   is_on_probation = is_patient;
 }
 
+bool StepServer::Guest::has_run(const Step& step) const {
+  if (!transaction || step.continues == recorded_step || step.commands.empty()) return false;
+  const auto& recorded = transaction->record.statements;
+  return !recorded.empty() && sql_of(recorded.back().command) == sql_of(step.commands.back());
+}
+
 void StepServer::log_stall(const Guest& guest, const std::string& what) {
   env_.log.write(LogLevel::warning, "transactions",
                  "the transaction of stream " + std::to_string(guest.id) +

@@ -71,6 +71,19 @@ TEST_F(Suspension, a_frozen_application_delays_writes_by_about_one_idle_timeout)
   EXPECT_EQ(run(last, "COMMIT"), "timed_out");
 }
 
+TEST_F(Suspension, a_step_that_is_sent_again_is_no_sign_of_life) {
+  begin_streams();
+  owner_ = follower();
+  for (int i = 0; i < 2; ++i) start(open(), {"BEGIN IMMEDIATE", kInsert});
+  // The second transaction gets the writer after 5 s, and its reply is lost.
+  world->run_for(milliseconds(4980));
+  world->network().set_cut(leader_, *owner_, true);
+  world->run_for(milliseconds(120));
+  world->network().set_cut(leader_, *owner_, false);
+  world->run_for(seconds(1));
+  EXPECT_EQ(outcome(send(leader_, kSmall), seconds(1)), "ok");
+}
+
 TEST_F(Suspension, concurrent_inserts_get_different_rowids_and_all_commit) {
   begin_concurrent();
   const auto first = open();
