@@ -37,7 +37,11 @@ std::string left_in_streams(World& world, Machine& machine) {
   const node::StreamsStatus streams = streams_of(machine);
   const bool may_stay_open = world.swarm().node.streams.stream_idle_timeout > kReleaseBound / 2;
   const std::size_t writers = streams.waiting_for_writer + (streams.writer ? 1 : 0);
-  if (writers + streams.suspended + streams.read_transactions + streams.active.size() > 0 ||
+  // A transaction that has only begun is active too, but holds nothing and lasts as long as its
+  // stream.
+  const bool has_request = std::ranges::any_of(
+      streams.active, [](const auto& stream) { return stream.idle == Duration::zero(); });
+  if (writers + streams.suspended + streams.read_transactions > 0 || has_request ||
       (streams.open > 0 && !may_stay_open))
     return fmt::format(
         "it owns {} streams, {} of them active and {} with a snapshot, and has {} writers and {} "
