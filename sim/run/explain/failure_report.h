@@ -16,7 +16,7 @@
 namespace lockstep::sim {
 
 // With the two lines that a sweep prints before it, a report fits in 40 lines.
-inline constexpr std::size_t kReportLinesMax = 40;
+inline constexpr std::size_t kReportLinesMax = 38;
 
 // What a traced replay of the failing seed has shown.
 struct Evidence {
