@@ -1,5 +1,5 @@
 // The generated programs. Several clients run random statements on a random schema at the same
-// time, through every way to send them, and plain SQLite judges what they saw (unit_oracle.h).
+// time, through every way to send them, and plain SQLite checks what they saw (unit_oracle.h).
 #pragma once
 
 #include <memory>

@@ -1,5 +1,5 @@
 // The undo drill reverses a generated commit on a generated schema, with generated writes before
-// and after the preview. A model of the table in docs/operations/undo.md judges each row. Faults
+// and after the preview. A model of the table in docs/operations/undo.md checks each row. Faults
 // and full-text indexes are left to sim/clients/admin/commit_undo.h.
 #pragma once
 
