@@ -29,7 +29,9 @@ bool run_until(Loop& loop, const std::function<bool()>& holds) {
 void run_for(Loop& loop, Duration time) {
   loop.io().restart();
   const auto guard = boost::asio::make_work_guard(loop.io());
-  loop.io().run_for(time);
+  // A pause of the process counts as one millisecond, so that it cannot use up the time.
+  for (Duration left = time; left > Duration::zero(); left -= milliseconds(1))
+    loop.io().run_for(std::min<Duration>(left, milliseconds(1)));
 }
 
 void RecordingLog::write(LogLevel level, std::string_view module, std::string_view line) {
