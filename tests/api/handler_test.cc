@@ -415,5 +415,12 @@ TEST(HranaErrors, a_503_with_an_unknown_outcome_does_not_become_unavailable) {
   EXPECT_TRUE(response.body.contains(R"("code":"OUTCOME_UNKNOWN")")) << response.body;
 }
 
+// Otherwise the server would append the error to the rows that it has sent, and end normally.
+TEST(HranaErrors, an_abandoned_response_stays_broken) {
+  Response abandoned = text_response(503, "request abandoned; it may or may not take effect");
+  abandoned.is_broken = true;
+  EXPECT_TRUE(hrana::in_protocol_form(abandoned).is_broken);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::api

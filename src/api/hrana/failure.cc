@@ -135,6 +135,7 @@ Response in_protocol_form(Response response) {
   for (auto& header : response.headers)
     if (header.first != "Content-Type") converted.headers.push_back(std::move(header));
   converted.common = std::move(response.common);
+  converted.is_broken = response.is_broken;
   return converted;
 }
 
