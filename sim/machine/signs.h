@@ -86,9 +86,16 @@ enum class Sign : std::uint8_t {
   aimed_at_checkpoint,
   aimed_at_message,
   aimed_at_recovery,
+  // A workload has made kManyCommits in one run. A server that refused nearly every request would
+  // pass all safety seeds, but reach none of these.
+  register_commits,
+  hrana_commits,
+  program_commits,
+  generated_commits,
   count_
 };
 inline constexpr std::size_t kSigns = static_cast<std::size_t>(Sign::count_);
+inline constexpr int kManyCommits = 50;
 using Signs = std::array<std::uint64_t, kSigns>;
 
 inline constexpr std::array<const char*, kSigns> kSignNames = {
@@ -169,6 +176,10 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "fault aimed at a checkpoint",
     "fault aimed at a message",
     "fault aimed at an earlier fault's recovery",
+    "50 commits of the register clients",
+    "50 commits of the Hrana clients",
+    "50 commits of the racing programs",
+    "50 commits of the generated programs",
 };
 
 }  // namespace lockstep::sim

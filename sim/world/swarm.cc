@@ -263,8 +263,9 @@ void draw_stream_settings(Rng& rng, Swarm& swarm) {
   streams.recorded_bytes_max = pick<std::size_t>(rng, {100, 1u << 20, 1u << 20});
   Rng modes = rng.derive("modes");
   swarm.concurrent_transactions = modes.chance(1, 2);
-  swarm.switches_transaction_mode = swarm.hrana_clients && modes.chance(1, 5);
-  swarm.stream_foreign_keys = swarm.hrana_clients && modes.chance(1, 3);
+  const bool knows_settings = swarm.hrana_clients || swarm.generated_programs;
+  swarm.switches_transaction_mode = knows_settings && modes.chance(1, 5);
+  swarm.stream_foreign_keys = knows_settings && modes.chance(1, 3);
   // The smallest limit lets no transaction be suspended, and this one only the short ones.
   if (streams.recorded_bytes_max == 100 && modes.chance(2, 3)) streams.recorded_bytes_max = 1'000;
 }

@@ -33,6 +33,8 @@ class HranaClients::Run {
   }
 
   void judge() {
+    if (std::ssize(world_.write_oracle().stream_proposals()) >= kManyCommits)
+      world_.trace().count(Sign::hrana_commits);
     if (!read_all_rows())
       return world_.violations().report(
           world_.now(), "no progress",
@@ -74,7 +76,8 @@ class HranaClients::Run {
     world_.queue().at(next, [this] {
       has_settings_ = has_settings_ || are_stream_foreign_keys_settled(world_);
       if (!has_settings_) return schedule_burst();
-      if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4)) switch_mode_soon();
+      if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4))
+        switch_transaction_mode_soon(world_, rng_);
       shared_.generator.change_focus();
       if (world_.swarm().concurrent_transactions && rng_.chance(1, 5))
         shared_.generator.focus_on_rowid();
@@ -113,14 +116,6 @@ class HranaClients::Run {
           world_.network().is_cut(i, *leader))
         ++unreachable;
     return 2 * unreachable > world_.size() ? leader : std::nullopt;
-  }
-
-  // The switch meets the open transactions of this burst.
-  void switch_mode_soon() {
-    world_.queue().after(microseconds(rng_.below(20'000)), [this] {
-      const std::size_t machine = rng_.below(world_.size());
-      request_concurrent_mode(world_, machine, rng_.chance(1, 2));
-    });
   }
 
   bool read_all_rows() {

@@ -83,6 +83,7 @@ class ProgramWorkload::Run {
       return world_.violations().report(
           world_.now(), "no progress",
           "the tables of the programs could not be read after all faults were healed");
+    if (std::ssize(history_.commits) >= kManyCommits) world_.trace().count(Sign::program_commits);
     hrana::judge_programs(history_, world_.violations(), world_.now());
   }
 

@@ -60,11 +60,11 @@ class SlowForwards : public std::enable_shared_from_this<SlowForwards> {
 
   // Returns false if the message is to be delivered now.
   bool hold(const Message& message) {
-    // Decoding every frame would be expensive. The clients' keys begin with these two words.
+    // Decoding every frame would be expensive. The clients' keys begin with these words.
     const std::string& bytes = message.frame;
     const bool is_chosen = rng_.chance(1, steps_time_out_ ? 2 : 8);
     if (!is_chosen && !bytes.contains(kQueueTarget) && !bytes.contains("hrana ") &&
-        !bytes.contains("task "))
+        !bytes.contains("task ") && !bytes.contains("generated "))
       return false;
     const Result<wire::Frame> frame = wire::decode_frame(bytes);
     const auto* const forward = frame ? std::get_if<wire::Forward>(&frame->body) : nullptr;

@@ -18,7 +18,9 @@ void Connection::send(api::Request request, bool has_session_reads, Done done) {
   done_ = std::move(done);
   delivery_ = {.oldest = committed()};
   if (has_session_reads) add_position();
-  const Duration pause = microseconds(rng_.below(rng_.chance(1, 5) ? 20'000 : 500));
+  Duration pause = microseconds(rng_.below(rng_.chance(1, 5) ? 20'000 : 500));
+  // An idle transaction is suspended, and then repeated on newer rows.
+  if (rng_.chance(1, 25)) pause += world_.swarm().node.streams.idle_timeout;
   world_.queue().after(pause, [this, has_key] { attempt(has_key ? 3 : 1); });
 }
 

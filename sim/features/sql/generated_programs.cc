@@ -5,6 +5,7 @@
 
 #include "sim/features/sql/program_sender.h"
 #include "sim/features/sql/unit_oracle.h"
+#include "sim/world/life/transaction_settings.h"
 
 namespace lockstep::sim {
 namespace generated {
@@ -31,6 +32,8 @@ class Workload {
   }
 
   void judge() {
+    if (std::ranges::count(units_, Unit::Claim::committed, &Unit::claim) >= kManyCommits)
+      world_.trace().count(Sign::generated_commits);
     const auto are_idle = [this] { return std::ranges::all_of(senders_, &ProgramSender::is_idle); };
     const TimePoint end = world_.now() + kFinalReadBound;
     while (world_.now() < end && world_.run_until(are_idle, kFinalReadBound)) {
@@ -59,6 +62,8 @@ class Workload {
       sender.replace_schema();
       if (!has_schema_) break;
     }
+    if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4))
+      switch_transaction_mode_soon(world_, rng_);
     world_.queue().after(milliseconds(rng_.between(20, 1'200)), [this] { run_burst(); });
   }
 

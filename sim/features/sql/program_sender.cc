@@ -231,21 +231,33 @@ void ProgramSender::begin_transaction() {
   Unit& unit = new_unit();
   unsent_ = {one_of<hrana::Statement>(rng_, {{Role::begin, "BEGIN"},
                                              {Role::begin, "BEGIN"},
-                                             {Role::begin_immediate, "BEGIN IMMEDIATE"}})};
+                                             {Role::begin, "BEGIN DEFERRED"},
+                                             {Role::begin_immediate, "BEGIN IMMEDIATE"},
+                                             {Role::begin_immediate, "BEGIN EXCLUSIVE"}})};
   for (std::uint64_t left = rng_.below(3); left > 0; --left)
     unsent_.push_back({.sql = sql_.query()});
-  for (std::uint64_t left = rng_.between(1, 4); left > 0; --left) {
-    const bool has_savepoint = rng_.chance(1, 5);
-    if (has_savepoint) unsent_.push_back({Role::savepoint, "SAVEPOINT s"});
-    hrana::Statement& statement = unsent_.emplace_back(draw_statement());
-    if (statement.role == Role::write) statement.sql += unit.tag();
-    if (has_savepoint)
-      unsent_.push_back(one_of<hrana::Statement>(
-          rng_, {{Role::release, "RELEASE s"}, {Role::rollback_to, "ROLLBACK TO s"}}));
-  }
+  if (rng_.chance(1, 8)) unsent_.push_back({Role::setting, "PRAGMA defer_foreign_keys = ON"});
+  add_block(unit, 0);
   unsent_.push_back(rng_.chance(1, 8) ? hrana::Statement{Role::rollback, "ROLLBACK"}
                                       : hrana::Statement{Role::commit, "COMMIT" + unit.tag()});
   continue_transaction(unit);
+}
+
+// Savepoints nest, and share two names.
+void ProgramSender::add_block(const Unit& unit, unsigned depth) {
+  for (std::uint64_t left = rng_.between(1, depth == 0 ? 4 : 2); left > 0; --left) {
+    if (depth < 2 && rng_.chance(1, 5)) {
+      const std::string name = rng_.chance(1, 2) ? "s" : "t";
+      unsent_.push_back({Role::savepoint, "SAVEPOINT " + name});
+      add_block(unit, depth + 1);
+      if (rng_.chance(1, 2)) unsent_.push_back({Role::rollback_to, "ROLLBACK TO " + name});
+      if (rng_.chance(1, 2)) unsent_.push_back({Role::release, "RELEASE " + name});
+      continue;
+    }
+    hrana::Statement& statement = unsent_.emplace_back(draw_statement());
+    if (statement.role == Role::write) statement.sql += unit.tag();
+    if (rng_.chance(1, 8)) unsent_.push_back({.sql = "SELECT last_insert_rowid()"});
+  }
 }
 
 void ProgramSender::begin_read_only_transaction() {

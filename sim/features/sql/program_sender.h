@@ -44,6 +44,7 @@ class ProgramSender {
   void open_stream(const std::function<void()>& then);
   void run_autocommit(std::vector<hrana::Statement> statements, hrana::Operation::Kind kind);
   void begin_transaction();
+  void add_block(const Unit& unit, unsigned depth);
   void begin_read_only_transaction();
   void continue_transaction(Unit& unit);
   bool record_steps(Unit& unit, std::size_t first, const Delivery& delivery,

@@ -100,7 +100,13 @@ void ConfinedFaults::lose_leader() {
   after(length + seconds(1), &ConfinedFaults::hit_leader);
 }
 
+// The operator sometimes moves leadership first, which must fail no request either.
 void ConfinedFaults::restart_next() {
+  if (rng_.chance(1, 3)) {
+    inject(PlanStep{.verb = Verb::transfer_leadership}.set_index(Param::to,
+                                                                 rng_.below(world_.swarm().nodes)));
+    return after(kBalancerDelay, &ConfinedFaults::await_restart);
+  }
   restarted_ = (restarted_ + 1) % world_.size();
   const Duration downtime = milliseconds(rng_.between(10, 500));
   inject(step_on(Verb::stop, restarted_).set(Param::restart, downtime));

@@ -51,8 +51,8 @@ std::vector<std::string_view> Workloads::wanted_by(std::uint64_t seed, const Swa
   if (swarm.draws(Act::queue) && swarm.disturbed == Disturbed::anything &&
       Rng(seed).derive("queue cancellations").chance(1, 4))
     wanted.push_back(kQueueCancellations);
-  const bool forwards =
-      swarm.hrana_clients || swarm.draws(Act::interactive_lists) || swarm.draws(Act::queue);
+  const bool forwards = swarm.hrana_clients || swarm.generated_programs ||
+                        swarm.draws(Act::interactive_lists) || swarm.draws(Act::queue);
   if (forwards && swarm.any_fault() && swarm.disturbed == Disturbed::anything &&
       Rng(seed).derive("slow forwards").chance(swarm.hrana_clients ? 3 : 2, 4))
     wanted.push_back(kSlowForwards);

@@ -133,6 +133,7 @@ void judge_queues(World& world, const Record& record, const Tables& tables) {
 void judge_histories(World& world, Record& record, Staleness* staleness) {
   auto log = committed_log(world);
   if (log) {
+    if (std::ssize(log->writes) >= kManyCommits) world.trace().count(Sign::register_commits);
     record.history.log = std::move(log->writes);
   } else {
     world.violations().report(world.now(), "committed entry never written", log.error().text);

@@ -43,15 +43,18 @@ void apply_transaction_settings(World& world) {
     if (wants_foreign_keys && !settings->stream_foreign_keys)
       post_setting(world, *world.leader(), "stream_foreign_keys", true);
     else if (wants_concurrent && !settings->concurrent_transactions)
-      request_concurrent_mode(world, *world.leader(), true);
+      post_setting(world, *world.leader(), "concurrent_transactions", true);
     else
       return;
   }
   world.queue().after(kSettingsInterval, [&world] { apply_transaction_settings(world); });
 }
 
-void request_concurrent_mode(World& world, std::size_t machine, bool is_on) {
-  post_setting(world, machine, "concurrent_transactions", is_on);
+void switch_transaction_mode_soon(World& world, Rng& rng) {
+  world.queue().after(microseconds(rng.below(20'000)), [&world, &rng] {
+    const std::size_t machine = rng.below(world.size());
+    post_setting(world, machine, "concurrent_transactions", rng.chance(1, 2));
+  });
 }
 
 bool has_stream_foreign_keys(const Swarm& swarm) {

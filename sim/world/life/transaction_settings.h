@@ -12,8 +12,9 @@ class World;
 
 // Does nothing if the swarm has the default settings. `world` outlives its events.
 void apply_transaction_settings(World& world);
-// Sends POST /settings to the machine once, and ignores the response.
-void request_concurrent_mode(World& world, std::size_t machine, bool is_on);
+// Turns concurrent mode on or off within 20 ms, so that the change meets the transactions that
+// begin now. It ignores the response. `rng` outlives that time.
+void switch_transaction_mode_soon(World& world, Rng& rng);
 
 // Swarm::stream_foreign_keys counts only if the cluster is at version 2 from its start, because the
 // oracles must know the setting of every stream.
