@@ -85,8 +85,10 @@ TableUndo::TableUndo(Rng& rng) : foreign_keys_(rng.chance(3, 4)) {
   chosen_ = {mistake.table};
   const bool has_index = rng.chance(1, 3);
   const std::string setting = fmt::format("PRAGMA foreign_keys={};", foreign_keys_ ? 1 : 0);
-  earlier_ = after_script("", std::string(kShop) + (has_index ? kShopIndex : "") +
-                                  (table == "reviews" ? kShopReviews : ""));
+  // The counter may be above the highest key.
+  const std::string gap = fmt::format("UPDATE sqlite_sequence SET seq = seq + {};", rng.below(3));
+  earlier_ = after_script(
+      "", kShop + gap + (has_index ? kShopIndex : "") + (table == "reviews" ? kShopReviews : ""));
   // This payment is deleted on purpose, and has to stay deleted.
   const bool deletes_one = table == "orders" && rng.chance(1, 2);
   before_mistake_ = after_script(

@@ -54,6 +54,18 @@ ProgramFamily stored_times() {
           program_of({kTakeStock, "INSERT INTO pr_edits(was, op) VALUES(0, :op)"})};
 }
 
+// Each kind of change precedes each way to draw a key or a time. Only the old values show that a
+// blind write was overtaken.
+ProgramFamily final_changes() {
+  constexpr std::string_view kBlind = "UPDATE pr_stocks SET value = 9, op = :op WHERE id = :row";
+  constexpr std::string_view kTime = "INSERT INTO pr_edits(was, op) VALUES(0, :op)";
+  ProgramFamily family;
+  for (const std::string_view change : {kTakeStock, kBlind, kBlind})
+    for (const std::string_view draw : {kOrder, kAudit, kTime})
+      family.push_back(program_of({change, draw}));
+  return family;
+}
+
 ProgramFamily job_queues() {
   constexpr std::string_view kEnqueue =
       "INSERT INTO pr_jobs(queue, worker, op) VALUES(:topic, 0, :op)";
@@ -123,6 +135,7 @@ std::vector<ProgramFamily> all_families() {
           newest_orders(),
           history_triggers(),
           stored_times(),
+          final_changes(),
           job_queues(),
           shared_lookups(),
           orders_with_items(),

@@ -49,6 +49,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
         world_.on_frame.subscribe([this](std::string_view bytes) { watch(bytes); });
     for (int scene = 0; scene < kPreferenceScenes; ++scene)
       if (!play_scene() || !settle()) break;
+    if (converge()) keep_better_leader();
     ++traffic_;
     world_.network().heal(true);
     restore();
@@ -64,19 +65,21 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   bool play_scene() {
     if (!prefer({}) || !converge()) return false;
     target_ = draw_voter_except(leader(), leader());
-    switch (rng_.below(6)) {
+    switch (rng_.below(8)) {
       case 0:
         return recover_from_fault();
       case 1:
         return fall_back_to_second();
       case 2:
-        return rng_.chance(1, 2) ? outlast_write() : outlast_transaction();
+        return outlast_write();
       case 3:
         return outlast_upload();
       case 4:
         return move_transaction();
-      default:
+      case 5:
         return pause_twice();
+      default:
+        return outlast_transaction();
     }
   }
 
@@ -197,6 +200,13 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     return await_ready(first) && expect_lead(kPreferredAfter);
   }
 
+  void keep_better_leader() {
+    target_ = draw_voter_except(leader(), leader());
+    if (prefer({leader(), target_}))
+      expect_no_transfer("preferred leader chosen too early", kPreferenceLongWork,
+                         "the leader ranks above it");
+  }
+
   bool outlast_write() {
     const Duration span = kPreferenceLongWork - kPreferredAfter + seconds(2);
     if (!prefer({target_})) return false;
@@ -229,8 +239,11 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   }
 
   // Runs a transaction until `span` has passed or the target leads, and commits it.
-  bool transact(Stream& stream, Duration span) {
+  bool transact(Stream& stream, Duration span, bool exceeds_record = false) {
     run_sql(stream, "BEGIN IMMEDIATE");
+    if (exceeds_record)
+      run_sql(stream, "DELETE FROM preference_drill WHERE v = '" +
+                          std::string(swarm_.node.streams.recorded_bytes_max, 'x') + "'");
     for (const TimePoint end = world_.now() + span; world_.now() < end && stream.error.empty() &&
                                                     world_.leader() != target_ &&
                                                     !world_.violations().any();) {
@@ -245,10 +258,14 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     return has_moved;
   }
 
-  // No other leader can continue a stream with a TEMP table.
+  // No other leader can continue a stream with a TEMP table, or a transaction without a record.
   bool outlast_transaction() {
     if (!prefer({target_})) return false;
     Stream stream{.entry = rng_.below(world_.size())};
+    if (rng_.chance(1, 3)) {
+      transact(stream, kPreferenceLongWork, true);
+      return expect_lead({});
+    }
     run_sql(stream, "CREATE TEMP TABLE scratch(v)");
     // In half of the scenes, the transfer is due while the stream has no transaction.
     const Duration idle = rng_.chance(1, 2) ? kPreferenceLongWork - seconds(1) : Duration::zero();

@@ -25,6 +25,7 @@ void Connection::send(api::Request request, bool has_session_reads, Done done) {
 }
 
 void Connection::add_position() {
+  if (rng_.chance(1, 10)) position_ = {};  // Another connection of the client has lost a response.
   request_ = position_.added_to(std::move(request_));
   const std::optional<LogIndex> index = position_.index();
   if (!index) return;
@@ -89,6 +90,7 @@ void Connection::take_position() {
         world_.now(), kRule,
         fmt::format("a client got the position {}; expected one from {} to {}", index->value,
                     delivery_.oldest.value, delivery_.newest.value));
+  delivery_.claims_linearizable_read = !had_position && delivery_.newest == delivery_.oldest;
   delivery_.newest = *index;
 }
 

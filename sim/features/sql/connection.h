@@ -17,6 +17,8 @@ class Connection {
     bool is_repeated = false;  // An earlier attempt may have taken effect, or may still do so.
     LogIndex oldest = {};      // The request's reads must have seen all commits up to this index.
     LogIndex newest = {};      // The response shows nothing later.
+    // The client has got its first position, although nothing was committed meanwhile.
+    bool claims_linearizable_read = false;
   };
   using Done = std::function<void(const Delivery&)>;
 

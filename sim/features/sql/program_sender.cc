@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <utility>
 
+#include <span>
 #include "base/text/json_string.h"
 #include "sim/clients/admin/probe.h"
 #include "sim/clients/answer.h"
@@ -31,6 +32,10 @@ Claim claim_of(const Outcome& failure, const Connection::Delivery& delivery) {
   const bool is_certain =
       !delivery.is_repeated && (row == nullptr || row->effect == ErrorEffect::none);
   return is_certain ? Claim::no_effect : Claim::unknown;
+}
+
+bool has_written(const UnitStep& step) {
+  return step.statement.role == Role::write && step.seen && step.seen->is_ok();
 }
 
 void acknowledge(Unit& unit, const Connection::Delivery& delivery) {
@@ -315,9 +320,14 @@ bool ProgramSender::record_steps(Unit& unit, std::size_t first, const Delivery& 
       return true;
     }
   }
-  const auto has_written = [](const UnitStep& step) {
-    return step.statement.role == Role::write && step.seen && step.seen->is_ok();
-  };
+  // The steps after a write run on the writer, which may belong to a deposed leader.
+  if (delivery.claims_linearizable_read && !unsent_.empty() &&
+      std::ranges::any_of(std::span(unit.steps).first(first), has_written))
+    world_.violations().report(
+        world_.now(), "session read misses what its client saw",
+        fmt::format(
+            "generated unit {} got a position, although it neither read linearizably nor committed",
+            unit.number));
   if (unit.steps.back().statement.role == Role::commit &&
       std::ranges::any_of(unit.steps, has_written))
     acknowledge(unit, delivery);

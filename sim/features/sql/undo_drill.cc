@@ -14,6 +14,7 @@
 #include "base/text/json_string.h"
 #include "sim/clients/admin/memory_files.h"
 #include "sim/clients/admin/probe.h"
+#include "sim/clients/admin/table_undo.h"
 #include "sim/features/lifecycle/drill.h"
 #include "sim/features/sql/random_sql.h"
 #include "sim/judges/admin/sqlite_file.h"
@@ -26,6 +27,7 @@ namespace {
 constexpr Rule kLostWrite{"undo lost a later write"};
 constexpr Rule kWrongRows{"undo gives the wrong rows"};
 constexpr int kRounds = 12;
+constexpr int kTableRounds = 4;
 
 using Key = std::pair<std::string, std::string>;  // The table, and the key as a preview shows it.
 using Row = std::vector<std::string>;             // It is empty if there is no such row.
@@ -114,6 +116,19 @@ class UndoDrill : public Drill {
                (response ? response->body : "timeout"));
     expect(kLostWrite, result.rows == round.present.rows && result.schema == round.present.schema,
            "an undo that failed has changed the database");
+  }
+
+  void restore_table() {
+    const TableUndo undo(rng_);
+    ask(http_request("POST", "/db/load", undo.damaged()));
+    if (!converge()) return;
+    const Result<std::string> script = undo.plan(ask(http_request("GET", "/db/backup")));
+    if (script) ask(http_request("POST", "/db/load", *script));
+    SqliteFile result(ask(http_request("GET", "/db/backup")));
+    const std::string differs =
+        script ? contents_difference(result.contents(Fidelity::dump), undo.repaired())
+               : script.error().text;
+    expect(kWrongRows, differs.empty(), "the undo of " + undo.mistake() + ": " + differs);
   }
 
  private:
@@ -211,6 +226,7 @@ class UndoDrill : public Drill {
 void run_undo_drill(World& world) {
   undo::UndoDrill drill(world);
   for (int round = 0; round < undo::kRounds; ++round) drill.run_round();
+  for (int round = 0; round < undo::kTableRounds; ++round) drill.restore_table();
 }
 
 }  // namespace lockstep::sim
