@@ -43,8 +43,8 @@ foreach(source ${sources})
     target_link_libraries(${name} PRIVATE OpenSSL::Crypto)
   endif()
   if(name STREQUAL "fuzz_workload")
-    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/sim/workload/workload_file.cc
-                   ${CMAKE_SOURCE_DIR}/sim/workload/sql_text.cc ${CMAKE_SOURCE_DIR}/sim/workload/stray_directives.cc)
+    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/sim/apptest/workload/workload_file.cc
+                   ${CMAKE_SOURCE_DIR}/sim/apptest/workload/sql_text.cc ${CMAKE_SOURCE_DIR}/sim/apptest/workload/stray_directives.cc)
   endif()
   if(name STREQUAL "fuzz_rqlite")
     target_link_libraries(${name} PRIVATE lockstep_migration_sim)

@@ -20,7 +20,7 @@
 #include "base/check.h"
 #include "base/codec.h"
 #include "node/node.h"
-#include "sim/run/seed/finale.h"
+#include "sim/clients/final/finale.h"
 #include "tests/manual_env.h"
 
 namespace lockstep {

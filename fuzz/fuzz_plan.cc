@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "sim/run/plan/plan.h"
-#include "sim/run/replay/plan_settings.h"
+#include "sim/plan/plan.h"
+#include "sim/run/plan_settings.h"
 
 namespace sim = lockstep::sim;
 

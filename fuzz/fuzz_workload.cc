@@ -6,7 +6,7 @@
 
 #include "api/json/json_request.h"
 #include "base/check.h"
-#include "sim/workload/workload_file.h"
+#include "sim/apptest/workload/workload_file.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace lockstep;

@@ -1,7 +1,8 @@
-# The rooms of the simulator, from the ground up: check, machine, judges, world, clients, features, run, workload, app,
-# serve. check/ is a library of its own, for other programs to judge histories with. NAME_main.cc is the program lockstep-NAME.
+# README.md describes the folders. check/ is a library of its own, with which other programs check histories.
+# NAME_main.cc is the program lockstep-NAME.
 file(GLOB_RECURSE check_sources CONFIGURE_DEPENDS check/*.cc)
-file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS machine/*.cc judges/*.cc world/*.cc clients/*.cc features/*.cc run/*.cc)
+file(GLOB_RECURSE sim_sources CONFIGURE_DEPENDS machine/*.cc plan/*.cc oracles/*.cc world/*.cc clients/*.cc faults/*.cc
+     features/*.cc run/*.cc soak/*.cc report/*.cc cli/*.cc)
 list(FILTER check_sources EXCLUDE REGEX "_main\\.cc$")
 list(FILTER sim_sources EXCLUDE REGEX "_main\\.cc$")
 
@@ -12,21 +13,29 @@ target_link_libraries(lockstep_check PUBLIC lockstep_base_sim)
 
 add_library(lockstep_sim STATIC ${sim_sources})
 lockstep_batch_by_folder(lockstep_sim)
-set_source_files_properties(judges/hrana/plain_session.cc PROPERTIES COMPILE_DEFINITIONS SQLITE_ENABLE_PREUPDATE_HOOK)
+set_source_files_properties(features/transactions/oracles/plain_session.cc
+                            PROPERTIES COMPILE_DEFINITIONS SQLITE_ENABLE_PREUPDATE_HOOK)
+# Each feature lists its invariants in its own folder. oracles/invariants.h joins the lists, so that a wrong name does
+# not compile.
+file(GLOB invariant_lists CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} */invariants.inc features/*/invariants.inc)
+list(TRANSFORM invariant_lists REPLACE "(.+)" "#include \"\\1\"\n")
+list(JOIN invariant_lists "" invariant_lists)
+file(CONFIGURE OUTPUT include/all_invariants.inc CONTENT "${invariant_lists}")
+target_include_directories(lockstep_sim PUBLIC ${CMAKE_CURRENT_BINARY_DIR}/include)
 # The timeline page is compiled in.
 foreach(file page.html model.js plots.js view.js)
   string(MAKE_C_IDENTIFIER ${file} variable)
-  file(READ run/explain/page/${file} ${variable})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS run/explain/page/${file})
+  file(READ report/page/${file} ${variable})
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS report/page/${file})
 endforeach()
-configure_file(run/explain/page/page_text.cc.in page_text.cc @ONLY)
+configure_file(report/page/page_text.cc.in page_text.cc @ONLY)
 target_sources(lockstep_sim PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page_text.cc)
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVATE lockstep_sqlite3)
 
 # Tests of the user's own SQL and application. serve/ has the sockets. It parses HTTP, reads the files of its flags and
 # posts to the webhook with the server's own code.
-file(GLOB_RECURSE app_sources CONFIGURE_DEPENDS workload/*.cc app/*.cc serve/*.cc)
+file(GLOB_RECURSE app_sources CONFIGURE_DEPENDS apptest/*.cc)
 foreach(file http/http_parser http/http_message auth/password_hash cdc/cdc_config cdc/webhook_client cli/import_source
              config/byte_size config/flag_kinds config/json_settings config/json_variables curl/curl_client
              curl/curl_library disk/deferred_writes disk/file_claims disk/posix_disk disk/write_behind
@@ -41,7 +50,7 @@ target_link_libraries(lockstep_sim_app PUBLIC lockstep_sim
 
 add_executable(lockstep-check check/check_main.cc)
 target_link_libraries(lockstep-check PRIVATE lockstep_check)
-add_executable(lockstep-sim run/sim_main.cc)
+add_executable(lockstep-sim cli/sim_main.cc)
 target_link_libraries(lockstep-sim PRIVATE lockstep_sim_app)
 if(TCMALLOC AND NOT LOCKSTEP_SANITIZE)
   target_link_libraries(lockstep-sim PRIVATE ${TCMALLOC})

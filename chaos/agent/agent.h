@@ -15,7 +15,7 @@
 //  - message FAULT N: one in N of the node's messages meets this (message_proxy.h): lost, late,
 //    doubled, flipped or slow
 //  - messages FAULT: how many have met it
-//  - pick FAULT TYPE TERM INDEX NTH: one message (sim/run/plan/message_pick.h) meets this, which
+//  - pick FAULT TYPE TERM INDEX NTH: one message (sim/plan/message_pick.h) meets this, which
 //    may be held or none as well; picked: which one did
 //  - release: what is held is sent, and every message passes
 //  - mend: no cut any more

@@ -15,7 +15,7 @@
 #include "base/result.h"
 #include "base/rng.h"
 #include "chaos/agent/proxy_link.h"
-#include "sim/run/plan/message_pick.h"
+#include "sim/plan/message_pick.h"
 
 namespace lockstep::chaos {
 

@@ -6,7 +6,7 @@
 #include <utility>
 #include "base/text/json_string.h"
 #include "chaos/util/text.h"
-#include "sim/run/plan/fault_names.h"
+#include "sim/plan/fault_names.h"
 
 namespace lockstep::chaos {
 namespace {

@@ -1,4 +1,4 @@
-// Which faults of a simulator plan (sim/run/plan/plan.h) exist on real nodes, and how closely.
+// Which faults of a simulator plan (sim/plan/plan.h) exist on real nodes, and how closely.
 #pragma once
 
 #include <cstddef>
@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "sim/run/plan/plan.h"
+#include "sim/plan/plan.h"
 
 namespace lockstep::chaos {
 

@@ -8,8 +8,8 @@
 #include <tuple>
 #include <utility>
 
-#include "sim/run/plan/fault_names.h"
-#include "sim/run/plan/scenario.h"
+#include "sim/plan/fault_names.h"
+#include "sim/plan/scenario.h"
 
 namespace lockstep::chaos {
 namespace {

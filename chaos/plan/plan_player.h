@@ -17,7 +17,7 @@
 
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/plan/plan_map.h"
-#include "sim/run/plan/node_names.h"
+#include "sim/plan/node_names.h"
 
 namespace lockstep::chaos {
 

@@ -11,7 +11,7 @@
 #include "base/time.h"
 #include "chaos/workload/call.h"
 #include "sim/check/history/history.h"
-#include "sim/run/explain/page/page.h"
+#include "sim/report/page/page.h"
 
 namespace lockstep::chaos {
 

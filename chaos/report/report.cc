@@ -10,9 +10,9 @@
 #include "chaos/report/call_figures.h"
 #include "chaos/report/fault_spans.h"
 #include "sim/machine/trace.h"
-#include "sim/run/explain/focus.h"
-#include "sim/run/explain/page/page.h"
-#include "sim/run/explain/trace_output.h"
+#include "sim/report/focus.h"
+#include "sim/report/page/page.h"
+#include "sim/report/trace_output.h"
 
 namespace lockstep::chaos {
 namespace {

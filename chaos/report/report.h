@@ -1,4 +1,4 @@
-// The report of a run, as the timeline page that the simulator uses too (sim/run/explain/page/).
+// The report of a run, as the timeline page that the simulator uses too (sim/report/page/).
 #pragma once
 
 #include <cstddef>

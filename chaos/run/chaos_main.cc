@@ -15,7 +15,7 @@
 #include "chaos/run/doctor.h"
 #include "chaos/run/options.h"
 #include "chaos/util/text.h"
-#include "sim/run/plan/scenario.h"
+#include "sim/plan/scenario.h"
 
 namespace {
 

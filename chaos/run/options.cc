@@ -14,7 +14,7 @@
 #include "base/bugs.h"
 #include "base/flags/command_line.h"
 #include "chaos/nemesis/nemesis.h"
-#include "sim/run/plan/fault_names.h"
+#include "sim/plan/fault_names.h"
 
 namespace lockstep::chaos {
 namespace {

@@ -11,7 +11,7 @@
 #include "base/time.h"
 #include "chaos/workload/verdict.h"
 #include "sim/check/foreign.h"
-#include "sim/run/plan/plan.h"
+#include "sim/plan/plan.h"
 
 namespace lockstep::chaos {
 

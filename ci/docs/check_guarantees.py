@@ -16,7 +16,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/support"))
 from injected_bugs import ROOT, read_bugs  # noqa: E402
 
 PAGE = Path("docs/reference/guarantees.md")
-RULES = "sim/judges/violation.h"
+RULES = "sim/**/invariants.inc"
 MANUAL = ["docs/guide", "docs/operations"]
 # This page only explains messages, and promises nothing of its own.
 WITHOUT_GUARANTEES = {"docs/operations/troubleshooting.md"}
@@ -63,8 +63,8 @@ def row_problems(root: Path, row: Row, rules: set[str], tests: dict[str, str]) -
 
 
 def problems(root: Path) -> Iterator[str]:
-    table = (root / RULES).read_text().split("kRules =")[1].split("});")[0]
-    rules = set(re.findall(r'^ *"([^"]+)",$', table, re.M))
+    table = "".join(file.read_text() for file in root.glob(RULES))
+    rules = set(re.findall(r'^\{"([^"]+)",', table, re.M))
     tests = {name: bug.test for name, bug in read_bugs().items()}
     rows = list(read_rows(root))
     for row in rows:

@@ -12,6 +12,6 @@ target_compile_options(counted_modules PRIVATE --coverage -Og -g0 -w)
 target_compile_definitions(counted_modules PRIVATE SQLITE_ENABLE_PREUPDATE_HOOK)
 target_link_libraries(counted_modules PRIVATE lockstep_api_sim lockstep_sqlite3)
 
-add_executable(counted_sim EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sim/run/sim_main.cc)
+add_executable(counted_sim EXCLUDE_FROM_ALL ${CMAKE_SOURCE_DIR}/sim/cli/sim_main.cc)
 target_link_libraries(counted_sim PRIVATE counted_modules lockstep_sim_app)
 target_link_options(counted_sim PRIVATE --coverage -u __gcov_dump)

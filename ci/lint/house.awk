@@ -10,9 +10,8 @@ BEGIN {
   # What these have in common; the rooms of floor 6 may use it.
   floor["client"] = 6; floor["tls"] = 6
   # The rooms of sim/. Other programs judge with check/, which therefore knows nothing but base/.
-  sim_floor["check"] = 0; sim_floor["machine"] = 1; sim_floor["judges"] = 2; sim_floor["world"] = 3
-  sim_floor["clients"] = 4; sim_floor["features"] = 5; sim_floor["run"] = 6; sim_floor["workload"] = 7
-  sim_floor["app"] = 8; sim_floor["serve"] = 9
+  sim_count = split("check machine plan oracles world clients faults features run soak report cli apptest", sim_rooms)
+  for (i = 1; i <= sim_count; i++) sim_floor[sim_rooms[i]] = i
 
   # What must not be named below host/ nor in sim/, and why. The left side is a regular
   # expression for code without comments and strings.
@@ -92,10 +91,10 @@ function enter_file(   parts) {
   room = top == "src" || top == "sim" ? parts[2] : ""
   if (is_cpp && (top == "src" && !(room in floor) || top == "sim" && !(room in sim_floor)))
     report("floors", top "/" room " is not a known module. Give it a layer in ci/lint/house.awk")
-  # A program's main, the sweep over many processes, files, sim/serve/ and the talk to foreign judges are of this world;
+  # A program's main, the sweep over many processes, files, sim/apptest/serve/ and the talk to foreign judges are of this world;
   # everything else in sim/ is of the simulated one.
   pure = is_cpp && ((top == "src" && floor[room] < 6) ||
-                    (top == "sim" && room != "serve" && FILENAME !~ /_main\.cc$|^sim\/run\/(sweep|histories|output_files|record\/record_file)\.cc$|^sim\/check\/foreign\.cc$/))
+                    (top == "sim" && FILENAME !~ /^sim\/apptest\/serve\// && FILENAME !~ /_main\.cc$|^sim\/cli\/(sweep|histories|output_files|record\/record_file)\.cc$|^sim\/check\/foreign\.cc$/))
   lock_table = room == "sql" && FILENAME ~ /(shm|_locks)[^\/]*$/
   check_opening()
 }
@@ -166,28 +165,30 @@ function check_include(   name, parts, other, reasoned) {
 
   if (name ~ /\.\.\//) report("floors", "includes a file by ../")
   if (top == "src" && other == "sim") report("floors", "src/ includes sim/: " name)
-  # sim/serve/ borrows the server's HTTP parser and writer, which touch no socket.
-  # sim/serve/features/ reads the server's flags with the server's code.
+  # sim/apptest/serve/ borrows the server's HTTP parser and writer, which touch no socket.
+  # sim/apptest/serve/features/ reads the server's flags with the server's code.
   # The ageing mode reads the defaults of the server's flags, and calls nothing there.
-  if (top == "sim" && other == "host" && !(room == "serve" && name ~ /^host\/http\/http_(parser|message)\.h$/) &&
-      file !~ /^sim\/serve\/features\// &&
-      !(file == "sim/run/ageing/profile.cc" && name == "host/config/flags.h"))
+  if (top == "sim" && other == "host" && !(file ~ /^sim\/apptest\/serve\// && name ~ /^host\/http\/http_(parser|message)\.h$/) &&
+      file !~ /^sim\/apptest\/serve\/features\// &&
+      !(file == "sim/soak/profile.cc" && name == "host/config/flags.h"))
     report("floors", "sim/ includes host/: " name)
   if (top == "sim" && $0 ~ /"/) {
-    if (other == "sim" && sim_floor[parts[2]] > sim_floor[room] && file != "sim/run/sim_main.cc" ||
+    if (other == "sim" && sim_floor[parts[2]] > sim_floor[room] && file != "sim/cli/sim_main.cc" ||
         room == "check" && other != "base" && !(other == "sim" && parts[2] == "check"))
       report("floors", "sim/" room "/ includes a module that is not in a lower layer: " name)
   }
+  if (top == "sim" && room ~ /^(run|report|cli)$/ && name ~ /^sim\/features\//)
+    report("floors", "sim/" room "/ may know the features only through all_features(): " name)
   if (top == "src" && (other in floor) && $0 ~ /"/ && other != room) {
     if (floor[other] >= floor[room] && !(room == "sql" && other == "storage") &&
         !(floor[room] == 6 && (other == "client" || other == "tls")))
       report("floors", room "/ includes a module that is not in a lower layer: " name)
   }
   # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
-  if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/judges/plain_sqlite.cc" &&
-      file != "sim/judges/hrana/plain_session.cc" && file != "sim/judges/rowids/plain_keys.cc" &&
-      file !~ /^sim\/(clients|judges)\/admin\// &&
-      file != "sim/run/ageing/store_retention.cc" && file != "sim/workload/database_copy.cc")
+  if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/oracles/plain_sqlite.cc" &&
+      file != "sim/features/transactions/oracles/plain_session.cc" && file != "sim/oracles/plain_keys.cc" &&
+      file !~ /^sim\/(features\/(admin|loads|undo)\/|oracles\/(sqlite_file|backup_oracle)\.)/ &&
+      file != "sim/soak/store_retention.cc" && file != "sim/apptest/workload/database_copy.cc")
     report("sqlite", "sqlite3.h may be included only in src/sql")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.

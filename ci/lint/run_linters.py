@@ -24,7 +24,7 @@ DATA_FOLDERS = ["clients/python/build", "fuzz/corpus", "tests/data"]
 # This package is checked as a whole, with the settings in its pyproject.toml.
 PYTHON_CLIENT = Path("clients/python")
 # These scripts are joined into one page and share their globals, so they cannot be checked alone.
-JOINED_SCRIPTS = "sim/run/explain/page/*.js"
+JOINED_SCRIPTS = "sim/report/page/*.js"
 # Scripts in other folders import modules from this one.
 SHARED_MODULES = "tests/support"
 # The harnesses and benchmarks in these folders are not tests themselves, so mypy checks them.

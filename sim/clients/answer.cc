@@ -1,6 +1,6 @@
 #include "sim/clients/answer.h"
-#include "sim/judges/errors.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/oracles/errors.h"
 
 #include <algorithm>
 #include <boost/json.hpp>

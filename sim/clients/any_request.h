@@ -1,7 +1,7 @@
 // AnyRequest: whatever the API lets a client ask, and what it does not: statements of the grammar
 // (sql_grammar.h) with and without parameters, at each endpoint and level, in transactions and out
 // of them, with time limits and freshness; pages about the node; and requests that are malformed.
-// What they must have answered is judged at the end, against the log (sim/run/seed/replay.h).
+// What they must have answered is judged at the end, against the log (sim/features/sql/replay.h).
 #pragma once
 
 #include <cstdint>

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "sim/clients/workload.h"
-#include "sim/judges/violation.h"
+#include "sim/oracles/violation.h"
 
 namespace lockstep::sim {
 

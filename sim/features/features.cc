@@ -1,17 +1,18 @@
 #include "sim/features/features.h"
-
-#include "sim/features/drills.h"
-#include "sim/features/response_check.h"
-#include "sim/features/sql/generated_programs.h"
+#include <array>
 
 namespace lockstep::sim {
 
-std::vector<std::unique_ptr<Feature>> make_features() {
-  std::vector<std::unique_ptr<Feature>> features;
-  features.push_back(std::make_unique<ResponseCheck>());
-  features.push_back(make_generated_programs());
-  features.push_back(std::make_unique<Drills>());
-  return features;
+// This is the order of listeners, workloads, drills and final checks, so it affects the trace. For
+// example, the archive's last check needs the cluster that the backup's last check destroys.
+std::span<const Feature> all_features() {
+  static const std::array kFeatures = {
+      raft_feature(),         loads_feature(),   admin_feature(),   keys_feature(),
+      transactions_feature(), changes_feature(), service_feature(), registers_feature(),
+      sql_feature(),          archive_feature(), backup_feature(),  undo_feature(),
+      lifecycle_feature(),    storage_feature(),
+  };
+  return kFeatures;
 }
 
 }  // namespace lockstep::sim

@@ -1,14 +1,23 @@
-// The list of features.
+// Each of these is defined in the feature.cc of its folder.
 #pragma once
-
-#include <memory>
-#include <vector>
 
 #include "sim/world/feature.h"
 
 namespace lockstep::sim {
 
-// Their order is that of their listeners and final checks, so it affects the trace.
-std::vector<std::unique_ptr<Feature>> make_features();
+Feature admin_feature();
+Feature archive_feature();
+Feature backup_feature();
+Feature changes_feature();
+Feature keys_feature();
+Feature lifecycle_feature();
+Feature loads_feature();
+Feature raft_feature();
+Feature registers_feature();
+Feature service_feature();
+Feature sql_feature();
+Feature storage_feature();
+Feature transactions_feature();
+Feature undo_feature();
 
 }  // namespace lockstep::sim

@@ -67,7 +67,7 @@ enum class Sign : std::uint8_t {
   dns_partial,       // a DNS answer omitted a node
   dns_stale,         // or contained an earlier address
   dns_foreign,       // or a node of another cluster
-  // Each of these counts once in a run. See sim/run/aims/aim.h.
+  // Each of these counts once in a run. See sim/faults/aim.h.
   aimed_at_start,
   aimed_at_repair,
   aimed_at_stop,

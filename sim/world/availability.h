@@ -1,7 +1,7 @@
 // Availability seeds. Their environment is healthy: no message is lost, duplicated or late, links
 // have no bandwidth limit, clocks run true, and no message, sync or worker takes more than a
 // millisecond or two. Faults are confined to what Swarm::disturbed names, so the other clients and
-// nodes must keep the limits of the manual (sim/clients/availability/).
+// nodes must keep the limits of the manual (sim/features/service/).
 #pragma once
 
 #include <cstddef>

@@ -14,8 +14,8 @@
 
 #include "api/handler.h"
 #include "base/rng.h"
-#include "sim/judges/violation.h"
 #include "sim/machine/machine.h"
+#include "sim/oracles/violation.h"
 #include "sim/world/signal.h"
 
 namespace lockstep::sim {

@@ -1,27 +1,67 @@
-// A Feature is one subject of the simulator, with its clients and its oracles. Every seed and plan
-// has one object of each feature in sim/features/features.cc. All of its functions are optional.
+// A Feature describes one subject of the simulator, such as backups. Every member but the name is
+// optional. It keeps the state of a run in World::part(). See sim/README.md.
 #pragma once
 
+#include <cstdint>
+#include <span>
 #include <string_view>
-
+#include <vector>
+#include "base/rng.h"
 #include "base/time.h"
+#include "sim/world/instruments/tables.h"
 
 namespace lockstep::sim {
 
+class PlanRecorder;
+class PlanSettings;
 class World;
+struct Record;
+struct Swarm;
 
-class Feature {
- public:
-  virtual ~Feature() = default;
-
-  // Subscribes its oracles to the world's signals, before any node starts.
-  virtual void attach(World& /*world*/) {}
-  // The name by which a seed or a plan starts its clients, or "" if it has none.
-  [[nodiscard]] virtual std::string_view workload() const { return {}; }
-  // Starts its clients, which begin no request after `until`.
-  virtual void start(World& /*world*/, TimePoint /*until*/) {}
-  // Makes its final checks, after the cluster has recovered.
-  virtual void finish(World& /*world*/) {}
+// Clients that choose their own requests. They may add to World::final_checks.
+struct WorkloadRow {
+  std::string_view name;  // As in a plan's `workload` step.
+  bool (*is_drawn)(std::uint64_t seed, const Swarm&);
+  void (*start)(World&, TimePoint until);  // The clients begin no request after `until`.
+  std::string_view older_name = {};
 };
+
+// See sim/clients/drills/drills.h.
+struct DrillRow {
+  std::string_view name;   // It is also the setting that selects the drill in a plan.
+  std::uint64_t per_1000;  // Of the seeds that are not service seeds.
+  std::size_t voters_min;
+  void (*configure)(Rng&, Swarm&);
+  void (*run)(World&);
+};
+
+struct Feature {
+  std::string_view name;
+  // Whether a report names it among the subjects of a seed.
+  bool (*is_subject)(const Swarm&) = nullptr;
+  // Gives its members of Swarm their names and ranges in a plan.
+  void (*declare)(PlanSettings&, Swarm&) = nullptr;
+  std::vector<TunableRow> tunables = {};
+  std::vector<DefenceRow> defences = {};
+  std::vector<WorkloadRow> workloads = {};
+  std::vector<DrillRow> drills = {};
+
+  // A run calls the following in this order, up to its first violation.
+
+  // Subscribes its oracles to the signals of a new World. Unit tests and application tests have one
+  // too.
+  void (*attach)(World&) = nullptr;
+  // Schedules faults of its own in a seed. A replay takes them from its plan instead.
+  void (*disturb)(World&, PlanRecorder*, TimePoint until) = nullptr;
+  // The faults have ended and the cluster has converged, but it still has the seed's limits.
+  void (*recovered)(World&) = nullptr;
+  // The replicas have equal tables. World::final_checks and the drills follow.
+  void (*check)(World&, const Record&) = nullptr;
+  // These last checks may replace the database or destroy the cluster.
+  void (*finish)(World&) = nullptr;
+};
+
+// The list is in sim/features/features.cc.
+std::span<const Feature> all_features();
 
 }  // namespace lockstep::sim

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "sim/judges/raft_oracle.h"
-#include "sim/judges/violation.h"
 #include "sim/machine/machine.h"
+#include "sim/oracles/raft_oracle.h"
+#include "sim/oracles/violation.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {

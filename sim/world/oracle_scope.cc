@@ -8,14 +8,6 @@
 
 namespace lockstep::sim {
 
-// A large response travels in chunks, so the request counts too.
-void World::watch_transfer(std::size_t from, const wire::Frame& frame) {
-  if (std::holds_alternative<wire::ImageReply>(frame.body)) log_oracle_->transfers_snapshot(from);
-  if (!std::holds_alternative<wire::ImageAsk>(frame.body)) return;
-  for (std::size_t i = 0; i < size(); ++i)
-    if (machines_[i]->name() == frame.to.value) log_oracle_->transfers_snapshot(i);
-}
-
 void World::resume_oracles(const Machine& machine) {
   const std::size_t number = machine.number();
   Life& life = lives_[number];

@@ -10,12 +10,6 @@
 namespace lockstep::sim {
 namespace {
 
-// How often a fault is taken when it is switched on; rare ones stop the whole cluster.
-constexpr std::array<unsigned, kFaults> kFaultWeights = {
-    8,  8, 3, 8, 4, 5, 8, 12, 5, 6, 6, 6, 4, 4, 3, 2, 4, 10, 10, 10, 6,  5,
-    10, 6, 4, 2, 4, 1, 3, 4,  3, 1, 1, 1, 1, 1, 2, 4, 4, 2,  12, 6,  12, 3,
-};
-
 template <class T>
 T pick(Rng& rng, std::initializer_list<T> from) {
   return *std::next(from.begin(), static_cast<std::ptrdiff_t>(rng.below(from.size())));
@@ -35,7 +29,7 @@ void draw_faults(Rng rng, Swarm& swarm) {
   for (std::size_t i = 0; i < kFaults; ++i) {
     const bool on = rng.chance(3, 5);
     const bool taken = single ? i == only : on;
-    swarm.faults[i] = taken ? kFaultWeights[i] : 0;
+    swarm.faults[i] = taken ? fault_weight(static_cast<Fault>(i)) : 0;
   }
   // A rotten machine is away until it has repaired itself from the others: only where two are left.
   const bool rot = rng.chance(2, 5);

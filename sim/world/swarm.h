@@ -17,59 +17,13 @@
 #include "node/node.h"
 #include "sim/machine/machine.h"
 #include "sim/machine/network.h"
+#include "sim/plan/verbs.h"
 
 namespace lockstep::sim {
 
-// What the nemesis does. Reactions (crash_*) wait for a moment instead of drawing one.
-enum class Fault : std::uint8_t {
-  kill,               // a process ends
-  power_loss,         // a machine loses power
-  power_loss_all,     // all machines do, at once
-  die_in_job,         // a process ends between two disk operations of one job
-  restart_storm,      // the same machine, or whoever leads, is killed again and again
-  pause,              // a process stops for a while
-  pause_leader,       //
-  isolate_leader,     // the leader is cut off; clients still reach it
-  isolate_one,        //
-  split,              // two sides
-  one_way,            // one machine hears nobody, or nobody hears it
-  clog,               // a link holds everything back for a while
-  slow_disk,          // syncs take long
-  clock_jump,         // monotonic time jumps forward
-  clock_drift,        // monotonic time changes its rate
-  wall_jump,          // wall time jumps
-  failed_sync,        // a sync fails, and what it should have kept may be gone
-  crash_after_vote,   // a machine that has just voted loses power
-  crash_after_ack,    // a machine that has just acknowledged entries loses power
-  crash_in_append,    // power is lost between the write of a log batch and its sync
-  crash_new_leader,   // whoever wins an election is killed soon
-  change_member,      // a member is removed, or no longer votes; later it is as before
-  bit_rot,            // a bit of the log or the database flips while the machine is off
-  lost_disk,          // a machine comes back with an empty disk, and is replaced
-  full_disk,          // nothing can grow for a while
-  hung_disk,          // what waits for a disk waits for ever, until somebody kills the process
-  move,               // a machine comes back at another address
-  move_all,           // all machines do, at once
-  hand_over,          // the leader is asked to hand leadership over
-  snapshot,           // a snapshot on demand, after which the log keeps nothing behind it
-  strangers,          // frames of another cluster arrive, whose nodes have the same names
-  recover,            // all are stopped, and go on by a file that names them (raft/peers.json)
-  lost_founder,       // a disk is lost while the founders find each other
-  crash_admitted,     // a machine that has just become a member loses power, or its disk is slow
-  pause_in_round,     // the leader pauses just after it has begun a read round
-  snapshot_in_fetch,  // one of both ends of an image transfer makes a snapshot
-  failed_write,       // a write fails, and a part of it may be there
-  roll_back,          // a disk becomes what it was some time ago
-  slow_opening,       // a process needs long to open what is on its disk
-  trade_address,      // a machine and one of a second cluster come back at each other's address
-  stalled_lane,       // log, applier, images or reads stand still, and the rest of the node goes on
-  replace_binary,     // a node is upgraded or downgraded (sim/world/upgrades.h)
-  stop,               // SIGTERM to one node, to all at once, or to each in turn
-  raise_version,      // the cluster version is raised, with or without a rolling upgrade first
-  count_
-};
-inline constexpr std::size_t kFaults = static_cast<std::size_t>(Fault::count_);
+// These two read the table in sim/faults/.
 const char* fault_name(Fault fault);
+unsigned fault_weight(Fault fault);
 // That it comes with.
 Fault fault_of(Refusal variant);
 
@@ -129,17 +83,17 @@ struct Swarm {
     bool dead_record = false;
     bool starts_partitioned = false;
   } discovery;
-  bool archives = false;  // See sim/world/archive.h.
-  bool backups = false;   // See sim/world/backups.h.
-  // See sim/clients/admin/ and sim/world/admin/users.h.
+  bool archives = false;  // See sim/features/archive/archive.h.
+  bool backups = false;   // See sim/features/backup/backups.h.
+  // See sim/features/admin/ and sim/features/admin/users.h.
   struct Admin {
     bool users = false;
     bool requests = false;
     bool imports = false;  // After the faults.
   } admin;
   api::LifeOptions life;
-  std::set<std::string, std::less<>> drills;  // See sim/features/drills.h.
-  // See sim/world/changes.h.
+  std::set<std::string, std::less<>> drills;  // See sim/clients/drills/drills.h.
+  // See sim/features/changes/changes.h.
   struct Changes {
     bool enabled = false;
     std::uint64_t retention_bytes = 256u << 20;
@@ -160,7 +114,7 @@ struct Swarm {
   [[nodiscard]] bool draws(Fault fault) const {
     return faults[static_cast<std::size_t>(fault)] > 0;
   }
-  // The most faults that are aimed at moments in a run. See sim/run/aims/aim.h.
+  // The most faults that are aimed at moments in a run. See sim/faults/aim.h.
   std::size_t aimed_faults_max = 0;
   // Variants of faults that are drawn, each on a switch of its own. Rot makes blocks unreadable,
   // too; a full disk has no room for what does not grow; not a file's sync fails, but the folder.
@@ -176,11 +130,12 @@ struct Swarm {
   // Now and then what a node's database would be after a restart is compared with what it is.
   bool reopens = false;
   // Nobody forges frames or files, or takes the network's watch away, as dramas do: all that a node
-  // does can be asked for its ground (judges/conduct_oracle.h, power_oracle.h, read_oracle.h).
+  // does can be asked for its ground (sim/features/raft/conduct_oracle.h, power_oracle.h,
+  // read_oracle.h).
   bool asks_for_grounds = false;
   // With that: copies of disks lose power in every new situation.
   bool tries_power_losses = false;
-  // False switches off the oracles whose memory grows with the run (sim/app/session.h).
+  // False switches off the oracles whose memory grows with the run (sim/apptest/app/session.h).
   bool keeps_history = true;
   // The "host:port" that each machine advertises for HTTP. Empty: "n1:4001" and so on.
   std::vector<std::string> http_addresses;
@@ -200,16 +155,17 @@ struct Swarm {
   std::size_t answer_piece_bytes = 256u << 10;  // of a long answer
   // A file to load that is longer comes in pieces of this length.
   std::size_t staged_piece_bytes = 1u << 20;
-  bool loads = false;  // See clients/loader.h, dump_loader.h and run/seed/last_load.h.
-  // Idempotency keys expire within the run, and only clients/key_sender.h sends any.
+  bool loads =
+      false;  // See sim/features/loads/loader.h, dump_loader.h and sim/features/loads/last_load.h.
+  // Idempotency keys expire within the run, and only sim/features/keys/key_sender.h sends any.
   bool expires_keys = false;
-  bool hrana_clients = false;       // See sim/clients/hrana/hrana_clients.h.
+  bool hrana_clients = false;       // See sim/features/transactions/hrana_clients.h.
   bool generated_programs = false;  // See sim/features/sql/generated_programs.h.
   // These two are cluster settings. See sim/world/admin/transaction_settings.h.
   bool concurrent_transactions = false;
   bool stream_foreign_keys = false;
   bool switches_transaction_mode = false;  // The Hrana workload turns concurrent mode on and off.
-  std::size_t applications = 0;            // See sim/clients/availability/applications.h.
+  std::size_t applications = 0;            // See sim/features/service/applications.h.
   bool has_calm = false;  // The faults pause once, until every node has made progress.
   api::WriteQueue::Options write_queue;  // its name is filled in per start
   std::int64_t drift_ppm_max = 0;
@@ -227,6 +183,8 @@ struct Swarm {
     if (!drills.empty()) return SeedKind::drill;
     return disturbed == Disturbed::anything ? SeedKind::safety : SeedKind::service;
   }
+  unsigned& weight_of(Fault fault) { return faults[static_cast<std::size_t>(fault)]; }
+  unsigned& weight_of(Act act) { return acts[static_cast<std::size_t>(act)]; }
   [[nodiscard]] bool any_fault() const;
   [[nodiscard]] std::string http_address(std::size_t machine) const {
     return http_addresses.empty() ? "n" + std::to_string(machine + 1) + ":4001"

@@ -4,58 +4,13 @@
 
 #include "sim/world/availability.h"
 #include "sim/world/discovery.h"
+#include "sim/world/feature.h"
 #include "sim/world/instruments/tables.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
 namespace {
 
-constexpr std::array<const char*, kFaults> kFaultNames = {
-    "kill",
-    "power_loss",
-    "power_loss_all",
-    "crash_in_io",
-    "crash_loop",
-    "pause",
-    "pause_leader",
-    "partition_leader",
-    "partition",
-    "partition_random",
-    "block_inbound/block_outbound",
-    "clog",
-    "slow_disk",
-    "clock_jump",
-    "clock_drift",
-    "wall_clock_jump",
-    "fail_syncs",
-    "crash_after_vote",
-    "crash_after_ack",
-    "crash_in_append",
-    "crash_new_leader",
-    "remove_member/demote",
-    "corrupt",
-    "lose_disk",
-    "disk_full",
-    "hang_disk",
-    "change_address",
-    "change_address_all",
-    "transfer_leadership",
-    "snapshot",
-    "foreign_messages",
-    "forced_recovery",
-    "lose_disk_in_bootstrap",
-    "crash_new_member",
-    "pause_in_read",
-    "snapshot_in_transfer",
-    "fail_writes",
-    "restore_disk",
-    "slow_start",
-    "swap_address",
-    "stall",
-    "swap_binary",
-    "stop",
-    "raise_version",
-};
 constexpr std::array<const char*, kActs> kActNames = {
     "write",
     "cas",
@@ -89,29 +44,16 @@ std::string describe_tunables(const Swarm& swarm) {
 std::string describe_kind(const Swarm& swarm) {
   if (swarm.kind() == SeedKind::drill)
     return fmt::format("kind: drill; subjects: {}", fmt::join(swarm.drills, ", "));
-  const std::pair<bool, const char*> subjects[] = {
-      {swarm.hrana_clients || swarm.draws(Act::interactive_lists) || swarm.applications > 0,
-       "transactions"},
-      {swarm.draws(Act::any) || swarm.draws(Act::order) || swarm.draws(Act::evolve), "SQL"},
-      {swarm.generated_programs, "generated programs"},
-      {swarm.draws(Act::queue), "queue"},
-      {swarm.changes.enabled, "changes"},
-      {swarm.backups, "backup"},
-      {swarm.archives, "archive"},
-      {swarm.loads || swarm.admin.imports, "loads"},
-      {swarm.admin.requests, "admin"}};
-  std::string text = fmt::format("kind: {}; subjects: registers",
-                                 swarm.kind() == SeedKind::safety ? "safety" : "service");
-  for (const auto& [is_on, name] : subjects)
-    if (is_on) text += fmt::format(", {}", name);
-  return text;
+  std::vector<std::string_view> subjects;
+  for (const Feature& feature : all_features())
+    if (feature.is_subject != nullptr && feature.is_subject(swarm))
+      subjects.push_back(feature.name);
+  return fmt::format("kind: {}; subjects: {}",
+                     swarm.kind() == SeedKind::safety ? "safety" : "service",
+                     fmt::join(subjects, ", "));
 }
 
 }  // namespace
-
-const char* fault_name(Fault fault) {
-  return kFaultNames[static_cast<std::size_t>(fault)];
-}
 
 const char* act_name(Act act) {
   return kActNames[static_cast<std::size_t>(act)];
@@ -123,7 +65,7 @@ std::string describe(const Swarm& swarm) {
   for (std::size_t i = 0; i < kFaults; ++i) {
     if (swarm.faults[i] == 0) continue;
     faults += faults.empty() ? "" : ", ";
-    faults += kFaultNames[i];
+    faults += fault_name(static_cast<Fault>(i));
     const auto fault = static_cast<Fault>(i);
     for (std::size_t k = 0; k < kRefusals; ++k) {
       const auto variant = static_cast<Refusal>(k);
@@ -183,7 +125,7 @@ std::string describe(const Swarm& swarm) {
       describe_availability(swarm) + describe_discovery(swarm) +
           (swarm.archives ? "\narchive: on" : "") +
           (swarm.backups ? "\nautomatic backup: on" : "") +
-          (swarm.hrana_clients ? "\nHrana clients: on" : "") +
+
           (swarm.concurrent_transactions ? "\nconcurrent transactions: on" : "") +
           (swarm.switches_transaction_mode ? "\ntransaction mode: switched during the run" : "") +
           (swarm.node.versions.max < wire::kReleaseVersions.max

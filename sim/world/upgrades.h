@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "sim/judges/version_oracle.h"
 #include "sim/machine/machine.h"
+#include "sim/oracles/version_oracle.h"
 #include "wire/cluster_version.h"
 
 namespace lockstep::sim {

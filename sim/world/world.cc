@@ -5,11 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "api/life/recovery_file.h"
 #include "base/check.h"
-#include "sim/judges/life/life_oracle.h"
 #include "sim/machine/util/excluded.h"
-#include "sim/world/admin/users.h"
+#include "sim/oracles/life_oracle.h"
+#include "sim/world/feature.h"
 
 namespace lockstep::sim {
 namespace {
@@ -37,23 +36,10 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
       late_frames_(rng_.derive("late frames")),
       network_(queue_, trace_, rng_.derive("network"), swarm_.network),
       wire_oracle_(violations_, swarm_.machines()),
-      standing_(violations_, swarm_.machines(), 3 * swarm_.node.raft.election_timeout),
-      conduct_(violations_, swarm_.machines(), swarm_.node.raft.election_timeout),
-      power_oracle_(
-          violations_, queue_, rng_.derive("power oracle"),
-          [this](std::size_t number) {
-            auto options = node_options(number, 0);
-            // The power loss may bring back a version raise that was truncated before a downgrade.
-            options.versions = kThisRelease;
-            if (const auto& file = machines_[number]->peers_file())
-              options.recover_members = api::parse_recovery_members(*file).value();
-            return options;
-          },
-          swarm_.tries_power_losses) {
+      standing_(violations_, swarm_.machines(), 3 * swarm_.node.raft.election_timeout) {
   trace_.set_sink(std::move(events));
   trace_.add("seed", seed);
   life_oracle_ = std::make_shared<LifeOracle>(violations_, queue_, trace_, swarm_.life);
-  life_oracle_->watch_archive = std::bind_front(&SimArchive::watch_stop, &archive_);
   std::vector<std::string> names;
   for (std::size_t i = 0; i < swarm_.machines(); ++i) {
     names.push_back(machine_name(i));
@@ -69,14 +55,8 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
   read_oracle_ = std::make_unique<ReadOracle>(violations_, names);
   raft_oracle_ = std::make_unique<RaftOracle>(violations_, names);
   hash_oracle_ = std::make_unique<HashOracle>(violations_, names);
-  reopen_oracle_ = std::make_unique<ReopenOracle>(violations_, wire_oracle_,
-                                                  rng_.derive("reopen oracle"), swarm_.reopens);
-  if (swarm_.asks_for_grounds && !swarm_.archives)
-    log_oracle_ = std::make_unique<LogOracle>(violations_, size(), swarm_.node.log_keep_entries);
   clients_ = std::make_unique<ClientLink>(queue_, trace_, violations_, machines_,
                                           rng_.derive("client link"), client_options());
-  if (swarm_.admin.users) users_ = std::make_shared<SimUsers>(machines_, rng_.derive("users"));
-  if (users_) clients_->on_send = &SimUsers::sign;
   network_.on_deliver(
       [this](std::size_t from, std::size_t to, std::string frame, std::uint64_t number) {
         if ((from < size()) != (to < size())) trace_.count(Sign::crossed_frame);
@@ -90,6 +70,8 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
   network_.watch([this](std::size_t from, std::string_view frame) {
     if (from < size()) watch_frame(from, frame);
   });
+  for (const Feature& feature : all_features())
+    if (feature.attach != nullptr) feature.attach(*this);
 }
 
 ClientLink::Options World::client_options() const {
@@ -104,10 +86,10 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
   const auto frame = wire::decode_frame(bytes);
   const Promise promise = wire_oracle_.sent(now(), from, frame);
   if (frame) upgrades_.oracle().sent(now(), machine, *frame);
-  if (frame && log_oracle_) watch_transfer(from, *frame);
   if (promise == Promise::vote) wire_oracle_.voted(now(), from, machine.node().core());
   if (swarm_.asks_for_grounds && frame && machine.running())
-    ask_for_ground(machine, *frame, promise);
+    read_oracle_->sent(now(), from, network_.frames_sent(), *frame);
+  if (frame) on_sent.emit(machine, *frame, promise);
   if (strangers_until_ > now()) repeat_as_stranger(bytes);
   if (const auto moment = frame ? moment_of(*frame) : std::nullopt)
     for (const auto& peer : machines_)
@@ -115,27 +97,6 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
   if (promise == Promise::none) return;
   keep_for_late(*frame, bytes);
   on_promise.emit(from, promise);
-}
-
-void World::ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise) {
-  read_oracle_->sent(now(), machine.number(), network_.frames_sent(), frame);
-  const auto* join = std::get_if<wire::JoinReply>(&frame.body);
-  if (join != nullptr && join->answer == wire::JoinReply::Answer::admitted)
-    conduct_.admits(now(), machine, frame.to);
-  const auto* image = std::get_if<wire::ImageReply>(&frame.body);
-  if (image != nullptr && image->kind == wire::ImageReply::Kind::head)
-    conduct_.offers(now(), machine, image->head);
-  const auto* message = std::get_if<raft::Message>(&frame.body);
-  if (message == nullptr) return;
-  conduct_.sent(now(), machine, *message);
-  const auto* reply = std::get_if<raft::AppendReply>(&message->body);
-  const bool binds = promise == Promise::vote || (reply != nullptr && reply->success);
-  if (binds && may_copy_disk(machine.number())) power_oracle_.promised(machine);
-}
-
-bool World::may_copy_disk(std::size_t number) const {
-  const bool damaged = lives_[number].rotten || lives_[number].rolled_back;
-  return swarm_.asks_for_grounds && !(damaged && excluded("copies of corrupt files"));
 }
 
 World::~World() = default;
@@ -237,37 +198,26 @@ void World::after_step(Machine& machine) {
   if (core.durable_index() > LogIndex{} && !core.is_fenced()) lives_[number].holds_members = true;
   raft_oracle_->after_step(queue_.now(), number, machine.node());
   wire_oracle_.after_step(queue_.now(), number, machine.node().core());
-  if (swarm_.asks_for_grounds) conduct_.after_step(now(), machine);
   if (swarm_.asks_for_grounds) standing_.check_leader(now(), machine);
   observe_hash(machine);
-  if (log_oracle_) log_oracle_->after_step(now(), machine);
+  on_member_step.emit(machine);
   resume_oracles(machine);
-  if (!lives_[number].database_rotten || !excluded("copies of corrupt files"))
-    reopen_oracle_->after_step(queue_.now(), machine, swarm_.node);
   if (raft_oracle_->leaders().size() == leaders_seen_) return;
   leaders_seen_ = raft_oracle_->leaders().size();
   wire_oracle_.elected(queue_.now(), number, NodeId{machine.name()}, machine.node().core());
-  // One who is alone has sent nothing that promised its term.
-  if (may_copy_disk(number)) power_oracle_.promised(machine);
   trace_.add("leader", number, machine.node().core().term().value);
   on_new_leader.emit(number);
 }
 
 void World::log_written(Machine& machine, std::string_view bytes) {
+  std::vector<raft::Position> entries;
   if (!swarm_.keeps_history)
     wire_oracle_.stored(queue_.now(), bytes);
   else if (!machine.running() || is_of_this_cluster(machine))
-    conduct_.stored(machine.number(), wire_oracle_.stored(queue_.now(), bytes));
-  if (swarm_.asks_for_grounds && machine.running()) conduct_.writes(now(), machine, bytes);
+    entries = wire_oracle_.stored(queue_.now(), bytes);
+  on_log_batch.emit(machine, bytes, entries);
   if (swarm_.draws(Fault::bit_rot)) check_mending(machine, bytes);
   on_log_write.emit(machine.number());
-}
-
-void World::before_sync(Machine& machine, std::string_view file) {
-  const std::size_t number = machine.number();
-  on_sync.emit(number, file);
-  if (lives_[number].sync_failed && excluded("copies of corrupt files")) return;
-  if (may_copy_disk(number)) power_oracle_.before_sync(machine, file);
 }
 
 bool World::run_until(const std::function<bool()>& enough, Duration bound) {

@@ -12,25 +12,20 @@
 #include <string>
 #include <vector>
 
+#include <typeinfo>
 #include "api/handler.h"
-#include "sim/judges/conduct_oracle.h"
-#include "sim/judges/hash_oracle.h"
-#include "sim/judges/power_oracle.h"
-#include "sim/judges/raft_oracle.h"
-#include "sim/judges/read_oracle.h"
-#include "sim/judges/reopen_oracle.h"
-#include "sim/judges/resources/log_oracle.h"
-#include "sim/judges/standing_oracle.h"
-#include "sim/judges/violation.h"
-#include "sim/judges/wire_oracle.h"
-#include "sim/judges/write_oracle.h"
 #include "sim/machine/event_queue.h"
 #include "sim/machine/machine.h"
 #include "sim/machine/network.h"
 #include "sim/machine/trace.h"
 #include "sim/machine/util/excluded.h"
-#include "sim/world/archive.h"
-#include "sim/world/backups.h"
+#include "sim/oracles/hash_oracle.h"
+#include "sim/oracles/raft_oracle.h"
+#include "sim/oracles/read_oracle.h"
+#include "sim/oracles/standing_oracle.h"
+#include "sim/oracles/violation.h"
+#include "sim/oracles/wire_oracle.h"
+#include "sim/oracles/write_oracle.h"
 #include "sim/world/client_link.h"
 #include "sim/world/discovery.h"
 #include "sim/world/instruments/run_instruments.h"
@@ -42,8 +37,6 @@
 namespace lockstep::sim {
 
 class LifeOracle;
-class SimChanges;
-class SimUsers;
 
 // How a machine belongs to the cluster.
 enum class Membership { none, learner, voter };
@@ -162,12 +155,6 @@ class World final : public MachineHost {
   [[nodiscard]] SimNetwork& network() { return network_; }
   [[nodiscard]] ClientLink& clients() { return *clients_; }
   [[nodiscard]] Upgrades& upgrades() { return upgrades_; }
-  [[nodiscard]] SimArchive& archive() { return archive_; }
-  [[nodiscard]] SimBackups& backups() { return backups_; }
-  // Null unless the nodes capture changes (sim/world/changes.h).
-  [[nodiscard]] SimChanges* changes();
-  // Null unless the nodes have -auth (sim/world/admin/users.h).
-  [[nodiscard]] SimUsers* users() { return users_.get(); }
   [[nodiscard]] Violations& violations() { return violations_; }
   [[nodiscard]] const RaftOracle& raft_oracle() const { return *raft_oracle_; }
   [[nodiscard]] const WireOracle& wire_oracle() const { return wire_oracle_; }
@@ -175,8 +162,6 @@ class World final : public MachineHost {
   [[nodiscard]] const WriteOracle& write_oracle() const { return write_oracle_; }
   [[nodiscard]] const HashOracle& hash_oracle() const { return *hash_oracle_; }
   [[nodiscard]] LifeOracle& life_oracle() { return *life_oracle_; }
-  // Null if the nodes archive their logs, and in scripted tests.
-  [[nodiscard]] const LogOracle* log_oracle() const { return log_oracle_.get(); }
   [[nodiscard]] const StandingOracle& standing() const { return standing_; }
   [[nodiscard]] ReadOracle& read_oracle() { return *read_oracle_; }
 
@@ -189,7 +174,47 @@ class World final : public MachineHost {
     return trace_.signs()[static_cast<std::size_t>(sign)];
   }
 
+  // What faults have done to a machine's disk.
+  struct Damage {
+    bool any_file;  // A file was corrupted or rolled back.
+    bool database;
+    bool sync_failed;  // No node has opened the disk since.
+    bool repair_was_cut;
+  };
+  [[nodiscard]] Damage damage(std::size_t machine) const {
+    const Life& life = lives_[machine];
+    return {life.rotten || life.rolled_back, life.database_rotten, life.sync_failed,
+            life.repair_was_cut};
+  }
+  bool is_of_this_cluster(const Machine& machine);
+  node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
+
+  // The run's only object of this type, in which a feature keeps its state. The first call
+  // constructs it from this world and the arguments.
+  template <class Part, class... Arguments>
+  Part& part(Arguments... arguments) {
+    for (const auto& [type, object] : parts_)
+      if (*type == typeid(Part)) return *static_cast<Part*>(object.get());
+    const auto made = std::make_shared<Part>(*this, arguments...);
+    parts_.emplace_back(&typeid(Part), made);
+    return *made;
+  }
+
   // A std::size_t in these signals is the number of a machine.
+  // Called with false by heal(), and with true by relapse().
+  Signal<bool> on_faults;
+  // Called before a process opens its node. Listeners add their flags.
+  Signal<std::size_t, node::NodeOptions&> on_node_options;
+  Signal<std::size_t, api::HandlerOptions&> on_handler_options;
+  // Called when a node has opened its disk.
+  Signal<Machine&> on_open;
+  // Called when a disk is wiped or rolled back.
+  Signal<std::size_t> on_disk_replaced;
+  // Called with the bytes that are written to a log, and this cluster's entries in them.
+  Signal<Machine&, std::string_view, const std::vector<raft::Position>&> on_log_batch;
+  // Like on_frame and on_step below, but not for a node that has founded another cluster.
+  Signal<Machine&, const wire::Frame&, Promise> on_sent;
+  Signal<Machine&> on_member_step;
   // Called with each frame that a node hands to the network.
   Signal<std::string_view> on_frame;
   // Called when a machine has sent a promise, when one has begun to lead, and inside the job that
@@ -207,7 +232,7 @@ class World final : public MachineHost {
   Signal<std::size_t, const api::Request&> on_request;
   // May change what a machine is started with.
   std::function<void(std::size_t machine, node::NodeOptions& options)> on_start;
-  // Replaces the change capture that the swarm describes.
+  // Gives a new process its change capture, if it is set.
   std::function<std::shared_ptr<api::ChangeService>(const env::Clock&, env::Turns&)>
       on_change_service;
   // Called just before a machine opens again what an image or a repair has left on its disk.
@@ -226,9 +251,13 @@ class World final : public MachineHost {
   void sync_failed(Machine& machine) override;
   void write_failed(Machine& machine) override;
   void log_written(Machine& machine, std::string_view bytes) override;
-  void before_sync(Machine& machine, std::string_view file) override;
+  void before_sync(Machine& machine, std::string_view file) override {
+    on_sync.emit(machine.number(), file);
+  }
   std::shared_ptr<api::ChangeService> change_service(const env::Clock& clock,
-                                                     env::Turns& turns) override;
+                                                     env::Turns& turns) override {
+    return on_change_service ? on_change_service(clock, turns) : nullptr;
+  }
   void configure_handler(Machine& machine, api::HandlerOptions& options) override;
   void wal_written(Machine& machine) override { on_wal_write.emit(machine.number()); }
   void reached(Machine& machine, Moment moment) override { trace_.reach(moment, machine.number()); }
@@ -269,19 +298,14 @@ class World final : public MachineHost {
   };
   [[nodiscard]] ClientLink::Options client_options() const;
   void add_machine(std::size_t number);
-  node::NodeOptions node_options(std::size_t number, std::uint64_t start) const;
   node::NodeOptions observed(std::size_t number, node::NodeOptions options);
-  void watch_transfer(std::size_t from, const wire::Frame& frame);
   void resume_oracles(const Machine& machine);
   void observe_hash(const Machine& machine);
   void watch_frame(std::size_t from, std::string_view bytes);
-  void ask_for_ground(Machine& machine, const wire::Frame& frame, Promise promise);
-  [[nodiscard]] bool may_copy_disk(std::size_t machine) const;
   void check_fallen(const raft::Core& core);
   bool is_beyond_help(Machine& machine) const;
   void check_mending(const Machine& machine, std::string_view written);
   void note_damage(std::size_t machine);
-  bool is_of_this_cluster(const Machine& machine);
   void restart_removed();
   void replace_member(std::size_t machine);
   void keep_for_late(const wire::Frame& frame, std::string_view bytes);
@@ -309,19 +333,13 @@ class World final : public MachineHost {
   WireOracle wire_oracle_;
   WriteOracle write_oracle_{violations_};
   StandingOracle standing_;
-  ConductOracle conduct_;
-  PowerOracle power_oracle_;
   Upgrades upgrades_{*this};
-  SimArchive archive_{*this};
-  SimBackups backups_{*this};
-  std::shared_ptr<SimChanges> changes_;
-  std::shared_ptr<SimUsers> users_;
+  // They outlive the machines, whose processes use some of them.
+  std::vector<std::pair<const std::type_info*, std::shared_ptr<void>>> parts_;
   std::shared_ptr<LifeOracle> life_oracle_;
   std::unique_ptr<ReadOracle> read_oracle_;
   std::unique_ptr<RaftOracle> raft_oracle_;
   std::unique_ptr<HashOracle> hash_oracle_;
-  std::unique_ptr<ReopenOracle> reopen_oracle_;
-  std::unique_ptr<LogOracle> log_oracle_;
   std::vector<std::unique_ptr<Machine>> machines_;
   std::vector<Life> lives_;
   std::unique_ptr<Neighbours> neighbours_;   // if addresses are traded

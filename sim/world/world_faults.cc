@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sim/judges/committed_log.h"
 #include "sim/machine/disk/admission.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/oracles/committed_log.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -105,7 +105,7 @@ void World::lose_disk(std::size_t number, Duration restart_after, bool replace) 
   lives_[number].is_member = lives_[number].holds_members = false;
   note_damage(number);
   raft_oracle_->forget(number);
-  conduct_.forget(number);
+  on_disk_replaced.emit(number);
   wire_oracle_.forget(number);
   trace_.emit(EventKind::fault, "lose_disk", number);
   if (!replace) return;
@@ -172,7 +172,7 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
   lives_[number].rolled_back = true;
   lives_[number].was_noticed = false;
   raft_oracle_->forget(number);
-  conduct_.forget(number);
+  on_disk_replaced.emit(number);
   if (is_harmless)
     wire_oracle_.release(number, NodeId{machines_[number]->name()});
   else
@@ -233,8 +233,7 @@ void World::heal() {
   network_.heal(true);
   clients_->calm();
   if (discovery_) discovery_->set_faulty(false);
-  archive_.set_faulty(false);
-  backups_.set_faulty(false);
+  on_faults.emit(false);
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     Machine& machine = *machines_[i];
     machine.disk().fail_syncs(0);
@@ -258,8 +257,7 @@ void World::heal() {
 
 void World::relapse() {
   if (discovery_) discovery_->set_faulty(true);
-  archive_.set_faulty(true);
-  backups_.set_faulty(true);
+  on_faults.emit(true);
   network_.set_options(swarm_.network);
   clients_->set_options(client_options());
   for (const auto& machine : machines_) machine->scarcity().allow(true);

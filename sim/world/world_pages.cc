@@ -4,7 +4,6 @@
 
 #include "node/common/settings.h"
 #include "sim/machine/util/turn_watch.h"
-#include "sim/world/admin/users.h"
 #include "sim/world/command_text.h"
 #include "sim/world/world.h"
 #include "wire/command.h"
@@ -24,11 +23,11 @@ sql::GeneratedKeys keys_for_oracles(const sql::GeneratedKeys& keys, const Swarm&
 }  // namespace
 
 void World::configure_handler(Machine& machine, api::HandlerOptions& options) {
-  if (users_) users_->configure(machine.number(), options);
+  on_handler_options.emit(machine.number(), options);
 }
 
 node::NodeOptions World::observed(std::size_t number, node::NodeOptions options) {
-  if (users_) users_->configure(number, options);
+  on_node_options.emit(number, options);
   if (!swarm_.keeps_history) return options;
   static_assert(excluded("the requests of a log entry"));
   options.streams.observer = [this, number](raft::Position at,
@@ -68,8 +67,6 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
       });
     if (next) next(at, command, result, reserved);
   };
-  archive_.configure(number, options);
-  backups_.configure(number, options);
   return options;
 }
 
@@ -77,7 +74,6 @@ void World::observe_hash(const Machine& machine) {
   if (const raft::Core& core = machine.node().core(); core.role() == raft::Role::leader)
     write_oracle_.read_clock(now(), core.term(), machine.clock().wall());
   hash_oracle_->after_step(now(), machine.number(), machine.node());
-  archive_.after_step(machine);
 }
 
 }  // namespace lockstep::sim

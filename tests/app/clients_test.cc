@@ -4,11 +4,11 @@
 #include <map>
 #include <string>
 
-#include "sim/app/clients/race.h"
-#include "sim/app/clients/retry_budget.h"
-#include "sim/app/clients/streams.h"
-#include "sim/app/clients/unretried.h"
-#include "sim/app/test_progress.h"
+#include "sim/apptest/app/clients/race.h"
+#include "sim/apptest/app/clients/retry_budget.h"
+#include "sim/apptest/app/clients/streams.h"
+#include "sim/apptest/app/clients/unretried.h"
+#include "sim/apptest/app/test_progress.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,5 +1,5 @@
 // The feed and the webhook of a session, in virtual time alone.
-#include "sim/app/features.h"
+#include "sim/apptest/app/features.h"
 
 #include <gtest/gtest.h>
 
@@ -7,8 +7,8 @@
 #include <string>
 #include <utility>
 
-#include "sim/app/features/start_database.h"
-#include "sim/app/session.h"
+#include "sim/apptest/app/features/start_database.h"
+#include "sim/apptest/app/session.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

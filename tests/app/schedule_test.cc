@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "sim/app/clients/order_shrinker.h"
-#include "sim/app/schedule/client_names.h"
-#include "sim/app/schedule/strategy.h"
+#include "sim/apptest/app/clients/order_shrinker.h"
+#include "sim/apptest/app/schedule/client_names.h"
+#include "sim/apptest/app/schedule/strategy.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,5 +1,5 @@
 // Directives of workload files: which spellings count, and which are errors instead of comments.
-#include "sim/workload/workload_file.h"
+#include "sim/apptest/workload/workload_file.h"
 
 #include <gtest/gtest.h>
 

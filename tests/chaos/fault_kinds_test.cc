@@ -7,7 +7,7 @@
 
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/util/tool.h"
-#include "sim/run/plan/fault_names.h"
+#include "sim/plan/fault_names.h"
 
 namespace lockstep::chaos {
 namespace THIS_FILE {

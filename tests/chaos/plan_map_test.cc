@@ -7,7 +7,7 @@
 #include <string>
 
 #include "chaos/shim/bend.h"
-#include "sim/run/plan/scenario.h"
+#include "sim/plan/scenario.h"
 
 namespace lockstep::chaos {
 namespace THIS_FILE {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "node/common/preference_pause.h"
-#include "sim/clients/admin/probe.h"
+#include "sim/clients/requests.h"
 #include "tests/sim/support/member_drama.h"
 
 namespace lockstep::sim {

@@ -1,4 +1,4 @@
-#include "sim/run/ageing/ageing.h"
+#include "sim/soak/ageing.h"
 
 #include <gtest/gtest.h>
 
@@ -9,8 +9,8 @@
 #include <string>
 
 #include "base/bugs.h"
-#include "sim/run/ageing/aged_cluster.h"
-#include "sim/run/options.h"
+#include "sim/cli/options.h"
+#include "sim/soak/aged_cluster.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

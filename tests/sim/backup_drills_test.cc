@@ -5,11 +5,11 @@
 #include <string>
 
 #include "base/bugs.h"
-#include "sim/world/backup/archive_drills.h"
-#include "sim/world/backup/choice_drills.h"
-#include "sim/world/backup/key_drill.h"
-#include "sim/world/backup/restore_drills.h"
-#include "sim/world/backup/upload_drills.h"
+#include "sim/features/backup/archive_drills.h"
+#include "sim/features/backup/choice_drills.h"
+#include "sim/features/backup/key_drill.h"
+#include "sim/features/backup/restore_drills.h"
+#include "sim/features/backup/upload_drills.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {

@@ -1,10 +1,10 @@
 // What a sweep says that it has tried: a fault counts as felt only when a sign of its own was seen,
 // and a long sweep without one fails.
-#include "sim/run/seed/coverage.h"
+#include "sim/run/coverage.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/run/report.h"
+#include "sim/cli/report.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,4 +1,4 @@
-#include "sim/judges/differential.h"
+#include "sim/oracles/differential.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "sim/run/explain/failure_report.h"
+#include "sim/report/failure_report.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>
@@ -15,7 +15,7 @@
 
 #include "base/bugs.h"
 #include "base/check.h"
-#include "sim/run/sweep.h"
+#include "sim/cli/sweep.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

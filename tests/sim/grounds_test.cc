@@ -4,7 +4,7 @@
 
 #include "base/bugs.h"
 #include "sim/clients/client.h"
-#include "sim/run/seed/finale.h"
+#include "sim/clients/final/finale.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

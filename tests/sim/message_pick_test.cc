@@ -1,4 +1,4 @@
-#include "sim/run/plan/message_pick.h"
+#include "sim/plan/message_pick.h"
 
 #include <gtest/gtest.h>
 

@@ -1,12 +1,12 @@
 // The command line of lockstep-sim: what is accepted, and what is bad usage.
-#include "sim/run/options.h"
+#include "sim/cli/options.h"
 
 #include <gtest/gtest.h>
 
 #include <tuple>
 #include <utility>
 
-#include "sim/run/report.h"
+#include "sim/cli/report.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {

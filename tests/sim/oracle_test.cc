@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/clients/answer.h"
-#include "sim/judges/wire_oracle.h"
+#include "sim/oracles/wire_oracle.h"
 #include "storage/log/log_format.h"
 
 namespace lockstep::sim {

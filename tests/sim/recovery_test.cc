@@ -1,5 +1,5 @@
 // The recovery lifts odd limits, but only after it has looked for what a restart would hide.
-#include "sim/run/seed/recovery.h"
+#include "sim/run/recovery.h"
 
 #include "tests/sim/support/drama.h"
 

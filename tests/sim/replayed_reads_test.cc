@@ -1,10 +1,10 @@
-#include "sim/run/seed/replayed_reads.h"
+#include "sim/features/sql/replayed_reads.h"
 
 #include <gtest/gtest.h>
 
 #include "api/json/json_request.h"
 #include "sim/clients/any_request.h"
-#include "sim/judges/differential.h"
+#include "sim/oracles/differential.h"
 #include "tests/sim/support/lone_leader.h"
 
 namespace lockstep::sim {

@@ -1,11 +1,11 @@
-#include "sim/run/explain/replica_query.h"
+#include "sim/report/replica_query.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
+#include "sim/clients/final/finale.h"
 #include "sim/clients/workload.h"
-#include "sim/run/seed/finale.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
-#include "sim/run/explain/client_errors.h"
-#include "sim/run/explain/failure_report.h"
+#include "sim/report/client_errors.h"
+#include "sim/report/failure_report.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

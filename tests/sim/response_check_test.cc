@@ -1,9 +1,9 @@
 // The responses that the table of errors accepts, and what it takes them to promise.
-#include "sim/features/response_check.h"
+#include "sim/features/sql/response_check.h"
 
 #include <gtest/gtest.h>
 
-#include "sim/judges/errors.h"
+#include "sim/oracles/errors.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

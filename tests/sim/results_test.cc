@@ -1,4 +1,4 @@
-#include "sim/run/results.h"
+#include "sim/cli/results.h"
 
 #include <gtest/gtest.h>
 

@@ -1,9 +1,9 @@
-#include "sim/run/seed/run.h"
+#include "sim/run/run.h"
 
 #include <gtest/gtest.h>
 
 #include "base/bugs.h"
-#include "sim/run/seed/marathon.h"
+#include "sim/soak/marathon.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

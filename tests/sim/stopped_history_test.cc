@@ -8,7 +8,7 @@
 #include "sim/check/levels/levels.h"
 #include "sim/check/linear/linear.h"
 #include "sim/check/txn/isolation.h"
-#include "sim/run/seed/run.h"
+#include "sim/run/run.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

@@ -1,4 +1,4 @@
-#include "sim/judges/inputs/stored_database.h"
+#include "sim/features/storage/stored_database.h"
 
 #include <cstddef>
 #include <string>

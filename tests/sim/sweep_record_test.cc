@@ -1,5 +1,5 @@
 // The records of sweeps: their sets of seeds, their JSON, and merging.
-#include "sim/run/record/sweep_record.h"
+#include "sim/cli/record/sweep_record.h"
 
 #include <gtest/gtest.h>
 
@@ -7,9 +7,9 @@
 #include <set>
 
 #include "base/rng.h"
-#include "sim/run/merge_command.h"
-#include "sim/run/recorded_sweep.h"
-#include "sim/run/sweep.h"
+#include "sim/cli/merge_command.h"
+#include "sim/cli/recorded_sweep.h"
+#include "sim/cli/sweep.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

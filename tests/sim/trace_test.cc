@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "sim/run/explain/trace_output.h"
-#include "sim/run/seed/marathon.h"
-#include "sim/run/seed/run.h"
+#include "sim/report/trace_output.h"
+#include "sim/run/run.h"
+#include "sim/soak/marathon.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

@@ -1,7 +1,7 @@
 // Faults of a World that its nemesis brings about and no other drama tells: disks that go back at a
 // moment when nobody counts on them, slow openings, several damaged machines at once, and a second
 // cluster whose nodes have the same ids and come to the first one's addresses.
-#include "sim/run/seed/nemesis.h"
+#include "sim/faults/nemesis.h"
 #include "tests/sim/support/member_drama.h"
 
 namespace lockstep::sim {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "sim/clients/answer.h"
-#include "sim/clients/wire/codec.h"
+#include "sim/clients/hrana/codec.h"
 
 namespace lockstep::sim {
 namespace {

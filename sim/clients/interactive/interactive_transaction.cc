@@ -1,5 +1,5 @@
 #include "sim/clients/interactive/interactive_transaction.h"
-#include "sim/judges/errors.h"
+#include "sim/oracles/errors.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

@@ -16,7 +16,7 @@
 #include "sim/clients/interactive/hrana_messages.h"
 #include "sim/clients/interactive/script.h"
 #include "sim/clients/workload.h"
-#include "sim/judges/violation.h"
+#include "sim/oracles/violation.h"
 
 namespace lockstep::sim {
 

@@ -12,9 +12,10 @@
 #include <utility>
 #include <variant>
 
-#include "sim/clients/admin/probe.h"
 #include "sim/clients/answer.h"
-#include "sim/features/lifecycle/drill.h"
+#include "sim/clients/drills/drill.h"
+#include "sim/clients/requests.h"
+#include "sim/world/world.h"
 #include "wire/frames.h"
 
 namespace lockstep::sim {

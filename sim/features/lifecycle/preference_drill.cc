@@ -13,9 +13,10 @@
 #include <variant>
 #include <vector>
 
-#include "sim/clients/admin/probe.h"
 #include "sim/clients/answer.h"
-#include "sim/features/lifecycle/drill.h"
+#include "sim/clients/drills/drill.h"
+#include "sim/clients/requests.h"
+#include "sim/world/world.h"
 #include "wire/frames.h"
 #include "wire/staged_file.h"
 

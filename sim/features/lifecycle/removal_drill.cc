@@ -11,9 +11,10 @@
 #include <utility>
 #include <variant>
 
-#include "sim/clients/admin/probe.h"
-#include "sim/features/lifecycle/drill.h"
-#include "sim/judges/life/life_oracle.h"
+#include "sim/clients/drills/drill.h"
+#include "sim/clients/requests.h"
+#include "sim/oracles/life_oracle.h"
+#include "sim/world/world.h"
 #include "wire/frames.h"
 
 namespace lockstep::sim {

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "sim/clients/answer.h"
-#include "sim/judges/life/readiness_oracle.h"
+#include "sim/features/lifecycle/readiness_oracle.h"
 
 namespace lockstep::sim {
 namespace {

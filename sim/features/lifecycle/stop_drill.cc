@@ -14,9 +14,9 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/audit.h"
+#include "sim/clients/drills/drill.h"
 #include "sim/clients/workload.h"
-#include "sim/features/lifecycle/drill.h"
-#include "sim/judges/life/life_oracle.h"
+#include "sim/oracles/life_oracle.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

@@ -5,8 +5,7 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
-
-#include "sim/clients/admin/probe.h"
+#include "sim/clients/requests.h"
 
 namespace lockstep::sim::generated {
 

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string>
 
-#include "sim/clients/hrana/client_position.h"
+#include "sim/features/transactions/client_position.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim::generated {

@@ -28,6 +28,7 @@ class Workload {
              !world.swarm().concurrent_transactions && !world.swarm().switches_transaction_mode) {
     for (std::uint64_t i = 0; i < kSenders; ++i)
       senders_.emplace_back(world, sql_, units_, rng_.derive("sender", i));
+    world.final_checks.emplace_back([this] { judge(); });
     run_burst();
   }
 
@@ -77,25 +78,11 @@ class Workload {
   std::size_t schema_due_ = 0;  // The number of units at which the schema is replaced.
 };
 
-class GeneratedPrograms final : public Feature {
- public:
-  [[nodiscard]] std::string_view workload() const override { return kGeneratedPrograms; }
-  void start(World& world, TimePoint until) override {
-    if (!workload_) workload_ = std::make_unique<Workload>(world, until);
-  }
-  void finish(World& /*world*/) override {
-    if (workload_) workload_->judge();
-  }
-
- private:
-  std::unique_ptr<Workload> workload_;
-};
-
 }  // namespace
 }  // namespace generated
 
-std::unique_ptr<Feature> make_generated_programs() {
-  return std::make_unique<generated::GeneratedPrograms>();
+void start_generated_programs(World& world, TimePoint until) {
+  world.part<generated::Workload>(until);
 }
 
 }  // namespace lockstep::sim

@@ -2,15 +2,11 @@
 // time, through every way to send them, and plain SQLite checks what they saw (unit_oracle.h).
 #pragma once
 
-#include <memory>
-#include <string_view>
-
 #include "sim/world/feature.h"
 
 namespace lockstep::sim {
 
-inline constexpr std::string_view kGeneratedPrograms = "generated_programs";
-
-std::unique_ptr<Feature> make_generated_programs();
+// A second call has no effect.
+void start_generated_programs(World& world, TimePoint until);
 
 }  // namespace lockstep::sim

@@ -8,10 +8,11 @@
 
 #include <span>
 #include "base/text/json_string.h"
-#include "sim/clients/admin/probe.h"
 #include "sim/clients/answer.h"
-#include "sim/clients/wire/codec.h"
-#include "sim/judges/errors.h"
+#include "sim/clients/hrana/codec.h"
+#include "sim/clients/requests.h"
+#include "sim/oracles/errors.h"
+#include "sim/world/world.h"
 
 namespace lockstep::sim::generated {
 namespace {

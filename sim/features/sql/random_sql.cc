@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "sim/judges/plain_sqlite.h"
+#include "sim/oracles/plain_sqlite.h"
 
 namespace lockstep::sim {
 namespace {

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/ids.h"
-#include "sim/judges/hrana/call.h"
+#include "sim/clients/hrana/call.h"
 
 namespace lockstep::sim::generated {
 

@@ -10,8 +10,8 @@
 #include <utility>
 
 #include "sim/features/sql/random_sql.h"
-#include "sim/judges/differential.h"
-#include "sim/judges/hrana/stream_replay.h"
+#include "sim/features/transactions/oracles/stream_replay.h"
+#include "sim/oracles/differential.h"
 
 namespace lockstep::sim::generated {
 namespace {

@@ -8,7 +8,7 @@
 #include <map>
 #include <utility>
 
-#include "sim/run/replay/recorder.h"
+#include "sim/faults/recorder.h"
 #include "sim/run/shrink/plan_edits.h"
 
 namespace lockstep::sim {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "base/time.h"
-#include "sim/run/plan/plan.h"
+#include "sim/plan/plan.h"
 
 namespace lockstep::sim {
 

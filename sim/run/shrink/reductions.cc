@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "sim/run/replay/plan_settings.h"
+#include "sim/run/plan_settings.h"
 #include "sim/run/shrink/plan_edits.h"
 
 namespace lockstep::sim {

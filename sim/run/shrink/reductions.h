@@ -7,7 +7,7 @@
 #include <span>
 
 #include "base/rng.h"
-#include "sim/run/plan/plan.h"
+#include "sim/plan/plan.h"
 
 namespace lockstep::sim {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "sim/run/replay/plan_settings.h"
+#include "sim/run/plan_settings.h"
 #include "sim/run/shrink/plan_edits.h"
 #include "sim/run/shrink/reductions.h"
 

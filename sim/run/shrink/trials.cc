@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/check.h"
-#include "sim/run/explain/invariants.h"
-#include "sim/run/replay/user_workload.h"
-#include "sim/run/seed/player.h"
+#include "sim/oracles/invariants.h"
+#include "sim/run/player.h"
+#include "sim/run/user_workload.h"
 
 namespace lockstep::sim {
 namespace {

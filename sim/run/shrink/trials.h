@@ -10,8 +10,8 @@
 
 #include "base/bugs.h"
 #include "base/result.h"
-#include "sim/run/plan/plan.h"
-#include "sim/run/seed/run.h"
+#include "sim/plan/plan.h"
+#include "sim/run/run.h"
 
 namespace lockstep::sim {
 

@@ -1,5 +1,5 @@
 // The definitions of the tunables and the defensive branches that src/base/instruments.h lets the
-// product name. The rows are in the .inc files of rows/, which only rows/tables.cc includes.
+// product name. The rows are in the .inc files of the features.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include <initializer_list>
 #include "base/instruments.h"
 #include "base/rng.h"
 #include "base/time.h"
@@ -32,7 +33,7 @@ struct TunableRow {
   std::int64_t max;
   bool is_duration = false;
   // An odd value can delay or refuse the requests of a healthy cluster, so the final checks run
-  // without it. See sim/run/seed/recovery.h.
+  // without it. See sim/run/recovery.h.
   bool is_disruptive = false;
   Condition applies;  // If set, only the seeds for which it holds vary the tunable.
 };
@@ -41,6 +42,11 @@ struct DefenceRow {
   std::string_view name;   // As in LOCKSTEP_DEFENCE.
   std::string_view story;  // The situation, and what the branch prevents.
 };
+
+// Marks all durations and the named limits. Features whose tunables are used by the final checks do
+// not call it.
+std::vector<TunableRow> mark_disruptive(
+    std::vector<TunableRow> rows, std::initializer_list<std::string_view> admission_limits = {});
 
 std::span<const TunableRow> tunable_rows();
 std::span<const DefenceRow> defence_rows();

@@ -5,9 +5,9 @@
 #include <optional>
 #include <utility>
 
-#include "sim/judges/committed_log.h"
-#include "sim/judges/life/life_oracle.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/oracles/committed_log.h"
+#include "sim/oracles/life_oracle.h"
 #include "sim/world/life/transaction_settings.h"
 #include "sim/world/world.h"
 
@@ -89,16 +89,11 @@ void World::check_opening(Machine& machine, const Status& started) {
   }
   if (started && !swarm_.keeps_history) return;
   if (started) standing_.recovered(now(), number);
-  if (started) conduct_.recovered(now(), machine);
+  if (started) on_open.emit(machine);
   if (started && !is_of_this_cluster(machine)) return;
   if (started) {
     raft_oracle_->recovered(queue_.now(), number, machine.node());
     wire_oracle_.recovered(queue_.now(), number, machine.node().core());
-    const bool is_excused =
-        life.repair_was_cut && excluded("repairs interrupted before their sync");
-    if (swarm_.asks_for_grounds && !is_excused)
-      power_oracle_.opened(machine,
-                           {.damage = !may_copy_disk(number), .failed_sync = life.sync_failed});
     life.sync_failed = false;
     return;
   }

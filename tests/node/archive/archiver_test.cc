@@ -1,6 +1,7 @@
 // Scenarios for the archiver on simulated clusters. The archive's oracles watch all of them.
 #include "node/archive/catalog.h"
 #include "node/archive/target.h"
+#include "sim/features/archive/archive.h"
 #include "sim/machine/store/object_store.h"
 #include "sim/machine/util/turn_watch.h"
 #include "tests/sim/support/write_drama.h"
@@ -15,7 +16,7 @@ class Archiving : public WriteDrama {
     swarm.node.held_log_bytes_min = 16U << 10U;
     swarm.node.log_keep_entries = 0;
     world.emplace(1, swarm);
-    world->archive().script(policy_);
+    world->part<SimArchive>().script(policy_);
     world->start();
     ASSERT_TRUE(converge(*world, seconds(30))) << violation();
     run("CREATE TABLE big(id INTEGER PRIMARY KEY, b)");
@@ -28,9 +29,9 @@ class Archiving : public WriteDrama {
     EXPECT_EQ(violation(), "");
   }
 
-  SimStore& store() { return *world->archive().store(); }
+  SimStore& store() { return *world->part<SimArchive>().store(); }
   std::size_t leader() { return world->leader().value(); }
-  const node::ArchiveStatus& archive() { return world->archive().target(leader()).status; }
+  const node::ArchiveStatus& archive() { return world->part<SimArchive>().target(leader()).status; }
   LogIndex run(const std::string& sql) {
     const Reply reply = send(leader(), sql);
     const std::string result = outcome(reply);
@@ -42,7 +43,7 @@ class Archiving : public WriteDrama {
         until([&] { return world->leader() && archive().base_time && !archive().pending_since; },
               seconds(60)))
         << violation();
-    world->archive().finish();
+    world->part<SimArchive>().finish();
   }
   void compact_all() {
     for (std::size_t i = 0; i < world->size(); ++i)
@@ -54,7 +55,7 @@ class Archiving : public WriteDrama {
   Duration drain(std::size_t machine) {
     const TimePoint began = world->now();
     const auto done = std::make_shared<bool>(false);
-    world->archive().drain(machine, [done] { *done = true; });
+    world->part<SimArchive>().drain(machine, [done] { *done = true; });
     EXPECT_TRUE(until([&] { return *done; }, seconds(20)));
     return world->now() - began;
   }
@@ -86,7 +87,7 @@ class Archiving : public WriteDrama {
     EXPECT_EQ(catalog().back().ranges().size(), 1U);
   }
   void damage(const node::ObjectName& name, bool deletes) {
-    world->archive().damage(kArchivePrefix + to_string(name), deletes);
+    world->part<SimArchive>().damage(kArchivePrefix + to_string(name), deletes);
   }
   // Returns the longest task while a new leader resumes a history of 50,000 objects.
   Duration elect_with_many_objects() {

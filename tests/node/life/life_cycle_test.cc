@@ -9,7 +9,7 @@
 
 #include "base/bugs.h"
 #include "sim/features/lifecycle/stop_drill.h"
-#include "sim/judges/life/life_oracle.h"
+#include "sim/oracles/life_oracle.h"
 #include "tests/sim/support/drama.h"
 
 namespace lockstep::sim {

@@ -1,7 +1,7 @@
 // Scenarios in which a load arrives while transactions hold the writer for minutes.
 #include <fmt/format.h>
 
-#include "sim/clients/loader.h"
+#include "sim/features/loads/loader.h"
 #include "tests/node/stream/stream_fixture.h"
 
 namespace lockstep::sim {

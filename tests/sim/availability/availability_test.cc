@@ -10,8 +10,8 @@
 #include <string>
 
 #include "base/bugs.h"
-#include "sim/features/drills.h"
-#include "sim/run/seed/run.h"
+#include "sim/clients/drills/drills.h"
+#include "sim/run/run.h"
 #include "sql/image.h"
 #include "tests/sim/support/storage_drama.h"
 

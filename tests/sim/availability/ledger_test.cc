@@ -1,5 +1,5 @@
 // The comparison of what applications were told with what is stored.
-#include "sim/clients/availability/ledger.h"
+#include "sim/features/service/ledger.h"
 
 #include <gtest/gtest.h>
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "base/bugs.h"
-#include "sim/features/drills.h"
-#include "sim/run/seed/run.h"
+#include "sim/clients/drills/drills.h"
+#include "sim/run/run.h"
 #include "sim/world/availability.h"
 
 namespace lockstep::sim {

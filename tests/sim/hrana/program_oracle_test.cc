@@ -1,6 +1,6 @@
 // The oracle for concurrent mode, on histories of two runs that the tests write down. Run 0 begins
 // first, and commits after run 1.
-#include "sim/judges/hrana/program_oracle.h"
+#include "sim/features/transactions/oracles/program_oracle.h"
 
 #include <gtest/gtest.h>
 
@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "sim/clients/hrana/program_families.h"
-#include "sim/judges/hrana/plain_session.h"
+#include "sim/features/transactions/oracles/plain_session.h"
+#include "sim/features/transactions/program_families.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/database.h"
 

@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
-#include "sim/judges/hrana/conflicts.h"
-#include "sim/judges/hrana/stream_replay.h"
-#include "sim/judges/stored/stored_keys.h"
+#include "sim/features/transactions/oracles/conflicts.h"
+#include "sim/features/transactions/oracles/stored_keys.h"
+#include "sim/features/transactions/oracles/stream_replay.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/database.h"
 

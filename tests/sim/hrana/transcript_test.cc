@@ -1,5 +1,5 @@
 // The rules of a transcript, against responses that are written by hand.
-#include "sim/judges/hrana/transcript.h"
+#include "sim/features/transactions/oracles/transcript.h"
 
 #include <gtest/gtest.h>
 

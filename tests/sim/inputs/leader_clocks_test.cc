@@ -1,4 +1,4 @@
-#include "sim/judges/inputs/leader_clocks.h"
+#include "sim/oracles/leader_clocks.h"
 
 #include <gtest/gtest.h>
 

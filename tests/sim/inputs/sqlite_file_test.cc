@@ -1,5 +1,5 @@
 // The contents that the backup oracles compare include SQLite's own tables.
-#include "sim/judges/admin/sqlite_file.h"
+#include "sim/oracles/sqlite_file.h"
 
 #include <gtest/gtest.h>
 

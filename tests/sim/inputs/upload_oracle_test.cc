@@ -1,5 +1,5 @@
 // The oracle believes the bytes of an automatic backup, and not its label.
-#include "sim/judges/admin/upload_oracle.h"
+#include "sim/features/backup/upload_oracle.h"
 
 #include <gtest/gtest.h>
 

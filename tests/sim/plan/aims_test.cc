@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "base/check.h"
-#include "sim/features/drills.h"
-#include "sim/run/aims/aimed_faults.h"
-#include "sim/run/replay/plan_settings.h"
-#include "sim/run/seed/player.h"
+#include "sim/clients/drills/drills.h"
+#include "sim/faults/aimed_faults.h"
+#include "sim/run/plan_settings.h"
+#include "sim/run/player.h"
 #include "sim/run/shrink/trials.h"
 #include "sim/world/availability.h"
 

@@ -1,4 +1,4 @@
-#include "sim/run/plan/fault_names.h"
+#include "sim/plan/fault_names.h"
 
 #include <gtest/gtest.h>
 
@@ -7,23 +7,23 @@
 #include <string>
 #include <string_view>
 
-#include "sim/run/explain/trace_output.h"
-#include "sim/run/plan/plan.h"
+#include <set>
+#include "sim/plan/plan.h"
+#include "sim/report/trace_output.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {
 
-bool is_listed(std::string_view name) {
-  return std::ranges::count(all_fault_names(), name, &FaultNames::name) == 1;
-}
-
-TEST(FaultNames, the_table_has_every_fault_of_seeds_and_plans) {
-  for (std::size_t i = 0; i < kFaults; ++i)
-    EXPECT_TRUE(is_listed(fault_name(static_cast<Fault>(i)))) << fault_name(static_cast<Fault>(i));
+TEST(FaultNames, every_fault_of_seeds_and_plans_has_a_name_of_its_own) {
+  std::set<std::string_view> drawn;
+  for (std::size_t i = 0; i < kFaults; ++i) drawn.insert(fault_name(static_cast<Fault>(i)));
+  EXPECT_EQ(drawn.size(), kFaults);
+  std::set<std::string_view> steps;
   for (std::size_t i = 0; i < static_cast<std::size_t>(Verb::count_); ++i) {
     const std::string_view name = verb_info(static_cast<Verb>(i)).name;
-    EXPECT_EQ(is_listed(name), is_fault(static_cast<Verb>(i))) << name;
+    EXPECT_TRUE(steps.insert(name).second) << name;
+    EXPECT_EQ(current_fault_name(name), name);
   }
 }
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <string_view>
 
-#include "sim/run/plan/plan.h"
-#include "sim/run/replay/plan_settings.h"
+#include "sim/plan/plan.h"
+#include "sim/run/plan_settings.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {

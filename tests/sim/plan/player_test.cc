@@ -1,5 +1,5 @@
 // Recording a run as a plan, replaying it, and saying where a replay diverges.
-#include "sim/run/seed/player.h"
+#include "sim/run/player.h"
 
 #include <gtest/gtest.h>
 
@@ -9,8 +9,8 @@
 #include <string_view>
 
 #include "base/check.h"
-#include "sim/run/replay/plan_settings.h"
-#include "sim/run/replay/recorder.h"
+#include "sim/faults/recorder.h"
+#include "sim/run/plan_settings.h"
 #include "sim/run/shrink/trials.h"
 #include "sim/world/world.h"
 

@@ -11,12 +11,12 @@
 #include <vector>
 
 #include "base/bugs.h"
-#include "sim/run/plan/node_names.h"
-#include "sim/run/plan/portable_faults.h"
-#include "sim/run/plan/scenario.h"
-#include "sim/run/replay/recorder.h"
-#include "sim/run/scenario_search.h"
-#include "sim/run/seed/player.h"
+#include "sim/cli/scenario_search.h"
+#include "sim/faults/recorder.h"
+#include "sim/plan/node_names.h"
+#include "sim/plan/portable_faults.h"
+#include "sim/plan/scenario.h"
+#include "sim/run/player.h"
 #include "sim/run/shrink/trials.h"
 
 namespace lockstep::sim {

@@ -2,7 +2,7 @@
 // database or the new one, as the client was told.
 #include <fmt/format.h>
 
-#include "sim/clients/loader.h"
+#include "sim/features/loads/loader.h"
 #include "sql/load_errors.h"
 #include "tests/sim/support/member_drama.h"
 #include "wire/staged_file.h"

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "sim/clients/answer.h"
-#include "sim/run/seed/finale.h"
+#include "sim/clients/final/finale.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "sim/judges/differential.h"
+#include "sim/oracles/differential.h"
 #include "sql/local_writer.h"
 
 namespace lockstep::sim {

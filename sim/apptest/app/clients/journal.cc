@@ -1,0 +1,364 @@
+#include "sim/apptest/app/clients/journal.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <variant>
+
+#include "api/hrana/pipeline.h"
+#include "api/http/params.h"
+#include "api/http/url.h"
+#include "api/json/json_request.h"
+#include "base/hash.h"
+#include "sim/apptest/workload/sql_text.h"
+#include "sim/check/history/printable.h"
+#include "sim/machine/trace.h"
+#include "sim/report/client_errors.h"
+#include "wire/command.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::size_t kSqlBytesShown = 70;
+constexpr std::size_t kValueBytesShown = 30;
+constexpr std::size_t kArgumentBytesShown = 60;
+constexpr std::size_t kResultBytesShown = 60;
+// The errors of a whole request are short, so longer responses are not searched for them.
+constexpr std::size_t kErrorResponseBytesMax = 16U << 10U;
+constexpr std::size_t kRequestTextBytes = 4U << 10U;
+constexpr std::size_t kQueryBodyBytesMax = 16U << 10U;
+constexpr std::size_t kStatementsScannedMax = 1'000;
+
+// docs/guide/consistency.md and transactions.md list these errors.
+constexpr auto kUnknownOutcomes = std::to_array<std::string_view>(
+    {"may or may not take effect", "leadership lost", "OUTCOME_UNKNOWN", "BATON_REUSED"});
+constexpr auto kTransientFailures =
+    std::to_array<std::string_view>({"leader not found", "\"stale read", "STREAM_EXPIRED",
+                                     "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE"});
+
+struct ValueText {
+  std::string operator()(wire::Null /*null*/) const { return "NULL"; }
+  std::string operator()(std::int64_t number) const { return std::to_string(number); }
+  std::string operator()(double number) const { return fmt::format("{}", number); }
+  std::string operator()(std::string_view text) const { return fmt::format("'{}'", text); }
+  std::string operator()(wire::BlobBytes blob) const {
+    return fmt::format("blob {:x}", hash64(blob.bytes));
+  }
+};
+
+std::string on_one_line(std::string_view text, std::size_t limit) {
+  std::string line;
+  for (const char c : text) {
+    const bool is_space = std::string_view(" \t\r\n").contains(c);
+    if (!is_space || (!line.empty() && line.back() != ' ')) line += is_space ? ' ' : c;
+    if (line.size() > limit + 1) break;
+  }
+  if (line.ends_with(' ')) line.pop_back();
+  return abbreviate(line, limit);
+}
+
+std::string without_literals(std::string_view sql) {
+  std::string rest;
+  bool in_string = false;
+  for (const char c : sql) {
+    in_string = in_string != (c == '\'');
+    if (!in_string && !std::string_view("0123456789-.").contains(c)) rest += c;
+  }
+  return rest;
+}
+
+// The text of the first JSON string that follows `key`, with its escapes as they are.
+std::string_view string_after(std::string_view json, std::string_view key) {
+  const std::size_t at = json.find(key);
+  const std::size_t quote = at == std::string_view::npos ? at : json.find('"', at + key.size());
+  if (quote == std::string_view::npos) return "";
+  std::size_t end = quote + 1;
+  while (end < json.size() && json[end] != '"') end += json[end] == '\\' ? 2 : 1;
+  return json.substr(quote + 1, end - quote - 1);
+}
+
+// Removes the text up to the value of the next member called `name`. Returns false if there is
+// none.
+bool skip_to_member(std::string_view& json, std::string_view name) {
+  const std::string key = fmt::format("\"{}\"", name);
+  for (std::size_t at = 0; (at = json.find(key)) != std::string_view::npos;) {
+    json.remove_prefix(at + key.size());
+    const std::size_t colon = json.find_first_not_of(" \t\r\n");
+    if (colon == std::string_view::npos || json[colon] != ':') continue;
+    json.remove_prefix(std::min(json.size(), json.find_first_not_of(" \t\r\n", colon + 1)));
+    return !json.empty();
+  }
+  return false;
+}
+
+// "" if the baton is null.
+std::string baton_in(std::string_view json) {
+  constexpr std::size_t kBatonBytesMax = 512;
+  if (!skip_to_member(json, "baton") || json.front() != '"') return "";
+  return std::string(string_after(json, "").substr(0, kBatonBytesMax));
+}
+
+// The first Hrana values in a request or response.
+std::string hrana_values(std::string_view json) {
+  std::string values;
+  while (values.size() <= kValueBytesShown && skip_to_member(json, "value")) {
+    values += values.empty() ? "" : ", ";
+    values +=
+        json.front() == '"' ? string_after(json, "") : json.substr(0, json.find_first_of(",}"));
+  }
+  return on_one_line(values, kValueBytesShown);
+}
+
+// An ORM quotes and qualifies every name, and lists all columns. What tells its statements apart is
+// the table and the end, so a long one loses the rest first.
+std::string short_statement(std::string_view sql) {
+  constexpr std::size_t kWholeBytesMax = 16U << 10U;
+  constexpr std::size_t kShownBytes = 110;
+  constexpr std::size_t kHeadBytes = 45;
+  std::string line = on_one_line(sql, kWholeBytesMax);
+  if (line.size() <= kSqlBytesShown) return line;
+  for (std::size_t dot = 0; (dot = line.find("\".\"", 1)) != std::string::npos;) {
+    const std::size_t begin = std::min(dot, line.rfind('"', dot - 1));
+    line.erase(begin, dot + 2 - begin);
+  }
+  std::erase_if(line, [](char c) { return c == '"' || c == '`'; });
+  const std::size_t from = line.find(" FROM ");
+  if (line.size() > kSqlBytesShown && line.starts_with("SELECT ") && from != std::string::npos)
+    line.replace(0, from, "SELECT ...");
+  if (line.size() <= kShownBytes) return line;
+  const std::size_t tail =
+      std::min(line.size(), line.find(' ', line.size() - (kShownBytes - kHeadBytes)));
+  return abbreviate(line, kHeadBytes) + line.substr(tail);
+}
+
+// Drivers send BEGIN and PRAGMAs together with the application's next statement.
+bool is_preamble(std::string_view sql) {
+  const std::string keyword = first_keyword(sql);
+  return sql.empty() || keyword == "BEGIN" || keyword == "PRAGMA" || keyword == "SAVEPOINT";
+}
+
+api::hrana::Endpoint hrana_endpoint(std::string_view path) {
+  using api::hrana::Endpoint;
+  if (path == "/v3/cursor") return Endpoint::cursor;
+  if (path == "/v1/execute") return Endpoint::v1_execute;
+  return path == "/v1/batch" ? Endpoint::v1_batch : Endpoint::pipeline;
+}
+
+// Of the first statement that is no preamble. A long request is not parsed, but only searched.
+std::string hrana_arguments(const std::string& body, std::string_view path) {
+  if (body.size() > kQueryBodyBytesMax) return hrana_values(body);
+  const auto pipeline = api::hrana::parse_pipeline(body, hrana_endpoint(path));
+  if (!pipeline || pipeline->uses_stored_sql) return hrana_values(body);
+  for (const api::hrana::Operation& operation : pipeline->operations) {
+    for (const api::hrana::Step& step : operation.steps) {
+      if (is_preamble(wire::first_sql_of(step.command))) continue;
+      const auto command = wire::decode_command(step.command);
+      if (!command || command->statements.empty()) return "";
+      std::vector<std::string> values;
+      for (const wire::Parameter& parameter : command->statements.front().parameters)
+        values.push_back(std::visit(ValueText{}, parameter.value));
+      return on_one_line(fmt::format("{}", fmt::join(values, ", ")), kArgumentBytesShown);
+    }
+  }
+  return "";
+}
+
+bool has_member(std::string_view json, std::string_view name) {
+  return skip_to_member(json, name);
+}
+
+void describe_hrana(std::string_view body, RequestRecord& record) {
+  record.baton = baton_in(body);
+  if (has_member(body, "sql") || has_member(body, "sql_id")) record.place.emplace();
+  record.is_lookup = !record.place && record.baton.empty();
+  for (std::size_t i = 0; i < kStatementsScannedMax && skip_to_member(body, "sql"); ++i) {
+    if (body.front() != '"') continue;
+    std::string sql(string_after(body, ""));
+    for (std::size_t at = 0; (at = sql.find('\\', at)) < sql.size() - 1 && !sql.empty(); at += 2)
+      if (std::string_view("nrt").contains(sql[at + 1]))
+        sql.replace(at, 2, sql[at + 1] == 'n' ? " \n" : "  ");
+    sql = unescaped_json(sql);
+    record.access.add(sql);
+    if (is_preamble(record.sql)) record.sql = short_statement(sql);
+  }
+}
+
+std::pair<std::string_view, std::string_view> around_baton(std::string_view body,
+                                                           std::string_view baton) {
+  const std::size_t at = baton.empty() ? std::string_view::npos : body.find(baton);
+  if (at == std::string_view::npos) return {body, ""};
+  return {body.substr(0, at), body.substr(at + baton.size())};
+}
+
+bool counts_a_row(std::string_view json, std::string_view counter) {
+  while (skip_to_member(json, counter))
+    if (json.front() != '0') return true;
+  return false;
+}
+
+// For the routes below /db.
+std::string command_in(const api::Request& request, const api::Params& params) {
+  return api::parse_statements(request.body, {})
+      .value_or(api::single_statement(params.q.value_or(request.body), {}));
+}
+
+}  // namespace
+
+void describe_queries(const api::Request& request, RequestRecord& record) {
+  if (record.access.reads.empty() || !record.access.writes.empty() ||
+      request.body.size() > kQueryBodyBytesMax)
+    return;
+  const api::Target target = api::parse_target(request.target).value_or(api::Target{});
+  if (!record.is_hrana) {
+    record.queries = {
+        command_in(request, api::parse_params(target.raw_query).value_or(api::Params{}))};
+    return;
+  }
+  const auto pipeline = api::hrana::parse_pipeline(request.body, hrana_endpoint(target.path));
+  if (!pipeline || pipeline->uses_stored_sql) return;
+  for (const api::hrana::Operation& operation : pipeline->operations)
+    for (const api::hrana::Step& step : operation.steps)
+      if (!is_preamble(wire::first_sql_of(step.command)) &&
+          first_keyword(wire::first_sql_of(step.command)) != "COMMIT")
+        record.queries.push_back(step.command);
+}
+
+std::string request_text(const api::Request& request, std::string_view baton) {
+  const auto [before, after] = around_baton(request.body, baton);
+  return fmt::format("{} {}{}", request.target.substr(0, kRequestTextBytes),
+                     before.substr(0, kRequestTextBytes), after.substr(0, kRequestTextBytes));
+}
+
+void describe_effects(const api::Response& response, RequestRecord& record) {
+  std::string_view body = std::string_view(response.body).substr(0, kErrorResponseBytesMax);
+  const bool counts = counts_a_row(body, record.is_hrana ? "affected_row_count" : "rows_affected");
+  const bool has_columns = body.contains(record.is_hrana ? "\"cols\":[{" : "\"columns\"");
+  if (record.is_hrana) {
+    record.next_baton = baton_in(response.body);
+    record.is_conflict = body.contains("SQLITE_BUSY");
+    record.is_refused = record.access.work_count == 1 && record.transaction == 0 &&
+                        body.contains(R"("code":"SQLITE_)");
+    record.returned = hrana_values(body);
+  } else if (skip_to_member(body, "values") || skip_to_member(body, "rows")) {
+    record.returned = on_one_line(body.substr(0, body.find("]}") + 1), kValueBytesShown);
+  }
+  // The rows of RETURNING come without a count.
+  const bool has_rows = !record.is_hrana && !record.returned.empty() && record.returned != "[]";
+  record.changes_rows = !record.access.writes.empty() && (counts || has_rows);
+  if (record.returned.empty() && has_columns) record.returned = "no rows";
+}
+
+StatementsSummary summarize_commands(const std::vector<std::string>& commands) {
+  StatementsSummary summary;
+  RunningHash hash;
+  RunningHash shape;
+  bool shows_write = false;
+  std::size_t count = 0;
+  for (const std::string& bytes : commands) {
+    const auto command = wire::decode_command(bytes);
+    if (!command) continue;
+    for (const wire::Statement& statement : command->statements) {
+      std::vector<std::string> values;
+      if (++count <= kStatementsScannedMax) summary.access.add(statement.sql);
+      hash.add(statement.sql);
+      shape.add(without_literals(statement.sql));
+      for (const wire::Parameter& parameter : statement.parameters)
+        hash.add(values.emplace_back(std::visit(ValueText{}, parameter.value)));
+      const std::string sql = on_one_line(statement.sql, kSqlBytesShown);
+      const std::string keyword = first_keyword(sql);
+      const bool writes = keyword != "SELECT" && keyword != "BEGIN";
+      if (shows_write || (!writes && !summary.sql.empty())) continue;
+      shows_write = writes;
+      summary.sql = sql;
+      if (!values.empty())
+        summary.sql += fmt::format(
+            " [{}]", on_one_line(fmt::format("{}", fmt::join(values, ", ")), kValueBytesShown));
+    }
+  }
+  summary.fingerprint = hash.value();
+  summary.shape = shape.value();
+  return summary;
+}
+
+RequestRecord describe_request(const api::Request& request) {
+  RequestRecord record;
+  const api::Target target = api::parse_target(request.target).value_or(api::Target{});
+  const api::Params params = api::parse_params(target.raw_query).value_or(api::Params{});
+  const std::string& path = target.path;
+  record.route = abbreviate(request.method + " " + path, kSqlBytesShown);
+  for (const auto& [name, value] : request.headers)
+    if (name == "idempotency-key") record.key = abbreviate(value, wire::kKeyBytesMax);
+  record.is_hrana =
+      request.method == "POST" &&
+      (path.starts_with("/v1/") || path.starts_with("/v2/") || path.starts_with("/v3/"));
+  const bool has_statements = path.starts_with("/db/execute") || path.starts_with("/db/query") ||
+                              path.starts_with("/db/request");
+  if (has_statements || path.starts_with("/db/load")) record.place.emplace();
+  if (record.is_hrana) {
+    describe_hrana(request.body, record);
+    record.arguments = hrana_arguments(request.body, path);
+  }
+  const auto [before, after] = around_baton(request.body, record.baton);
+  record.content = hash64(after, hash64(before, hash64(request.target)));
+  if (!has_statements) return record;
+  record.is_queued = params.queue;
+  record.is_local_read = params.level == api::Level::none && !path.starts_with("/db/execute");
+  StatementsSummary summary = summarize_commands({command_in(request, params)});
+  record.access = std::move(summary.access);
+  record.fingerprint = summary.fingerprint;
+  record.sql = std::move(summary.sql);
+  return record;
+}
+
+void describe_response(const api::Response* response, RequestRecord& record) {
+  if (response == nullptr) {
+    record.outcome = check::Outcome::info;
+    record.result = "no response";
+    return;
+  }
+  const std::string_view body = std::string_view(response->body).substr(0, kErrorResponseBytesMax);
+  std::string error =
+      unescaped_json(string_after(body, record.is_hrana ? "\"message\":" : "\"error\":"));
+  if (error.empty() && response->status >= 400) error = body;
+  const auto mentions = [&](const auto& texts) {
+    return !error.empty() && std::ranges::any_of(texts, [body](std::string_view text) {
+      return body.contains(text);
+    });
+  };
+  record.outcome = check::Outcome::ok;
+  if (response->status == 503 || response->status == 408 || mentions(kTransientFailures))
+    record.outcome = check::Outcome::fail;
+  if (mentions(kUnknownOutcomes)) record.outcome = check::Outcome::info;
+  record.result = std::to_string(response->status);
+  if (!error.empty()) record.result += " " + on_one_line(error, kResultBytesShown);
+}
+
+std::string request_name(const RequestRecord& record) {
+  return record.place ? "request " + place_text(*record.place) : check::printable(record.route);
+}
+
+std::string request_sql(const RequestRecord& record) {
+  if (record.sql.empty()) return record.route;
+  return record.arguments.empty() ? record.sql
+                                  : fmt::format("{} [{}]", record.sql, record.arguments);
+}
+
+std::string request_line(const RequestRecord& record, bool shows_client) {
+  std::string line =
+      fmt::format("{:>6} {:>10} {}n{} {}", record.place ? place_text(*record.place) : "",
+                  seconds_text(record.sent),
+                  shows_client && record.turn > 0 ? fmt::format("client {} ", record.client) : "",
+                  record.node + 1, record.route);
+  if (!record.sql.empty()) line += " " + request_sql(record);
+  line += " -> " + (record.outcome ? record.result : "in progress");
+  if (record.late_copy_of > 0) line += ", arrived late";
+  if (record.late_turn > 0) line += ", delivered late";
+  if (record.committed_at > 0) line += fmt::format(", committed at index {}", record.committed_at);
+  if (record.missed_commit > 0) line += fmt::format(", without index {}", record.missed_commit);
+  return check::printable(line);
+}
+
+}  // namespace lockstep::sim

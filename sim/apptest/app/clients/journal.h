@@ -1,0 +1,109 @@
+// The journal of a session: the application's newest requests, with what the client saw of each and
+// what the cluster did with it. Reports and advice are derived from it alone.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "api/http/message.h"
+#include "base/time.h"
+#include "sim/apptest/app/clients/faults.h"
+#include "sim/apptest/app/clients/sql_access.h"
+#include "sim/check/history/history.h"
+
+namespace lockstep::sim {
+
+// Older requests are dropped.
+inline constexpr std::size_t kJournalRequestsMax = 10'000;
+
+struct RequestRecord {
+  std::uint64_t id = 0;               // Counts all requests of the session, from 1.
+  std::optional<RequestPlace> place;  // Only a request with SQL has one.
+  TimePoint sent{};
+  std::size_t node = 0;
+  std::string route;  // The method and the path.
+  std::string sql;    // The beginning of the first statement, with its values.
+  std::string key;    // The Idempotency-Key.
+  bool is_hrana = false;
+  bool is_lookup = false;  // Hrana without SQL or a baton, as when a driver looks for the leader.
+  bool is_queued = false;
+  bool is_local_read = false;  // It asks for level `none`.
+  // Equal for requests with the same statements and values. For Hrana it is known only once the
+  // request commits, and covers the whole transaction.
+  std::uint64_t fingerprint = 0;
+  // Likewise, but without the values, numbers and strings. It is known once the request is
+  // proposed.
+  std::uint64_t shape = 0;
+
+  ClientId client = 0;     // 0 for what the cluster sends to the application.
+  std::uint64_t turn = 0;  // Its position in the order, from 1; 0 if it was not ordered.
+  std::uint64_t late_turn =
+      0;                      // The position at which its response was delivered, if that was held.
+  RequestPlace own_place;     // Like `place`, but among the requests of its client.
+  std::uint64_t content = 0;  // A hash of its target and body, without the baton.
+  SqlAccess access;
+  std::string arguments;  // The first values of the statement in `sql`, if it is Hrana.
+  // The statements of an ordered read as wire::Commands, unless they are long, and their time.
+  std::vector<std::string> queries;
+  WallTime wall_time{};
+  std::string baton;
+  std::string next_baton;
+  std::uint64_t transaction = 0;   // The ID of the request that began its transaction, or 0.
+  std::uint64_t late_copy_of = 0;  // It is this delayed request, which has now arrived.
+
+  bool invites_pause = false;  // Its client may hold a lease afterwards, while another one waits.
+  std::optional<AppFault> fault;
+  std::string fault_effect;  // What that did, as a phrase.
+  bool is_fault_on_demand = false;
+
+  // `ok` includes SQL errors and bad requests; `fail` and `info` call for a retry.
+  std::optional<check::Outcome> outcome;  // Empty while the request is open.
+  std::string result;                     // What the client saw.
+  std::string returned;  // The first values of the response, even if that was lost.
+  bool changes_rows = false;
+  bool is_refused = false;  // Its only statement failed, so its entry can hold nothing but its key.
+  bool is_conflict = false;         // A statement failed because of another transaction.
+  TableNames published;             // The tables whose changes it made visible to other clients.
+  bool is_proposed = false;         // A leader has executed it as a write.
+  std::uint64_t proposed_in = 0;    // The newest term in which one has.
+  std::uint64_t committed_at = 0;   // The log index, if it changed the database.
+  std::uint64_t missed_commit = 0;  // A write that this local read came too early to see.
+
+  [[nodiscard]] bool has_fault(AppFaultKind kind) const { return fault && fault->kind == kind; }
+};
+
+using Journal = std::deque<RequestRecord>;
+
+// Fills in what the request itself says.
+RequestRecord describe_request(const api::Request& request);
+// Fills in `queries`, if the request only reads.
+void describe_queries(const api::Request& request, RequestRecord& record);
+// The beginning of the target and the body, without `baton`.
+std::string request_text(const api::Request& request, std::string_view baton);
+// Fills in what the cluster's response says about the statements, before a fault can drop it.
+void describe_effects(const api::Response& response, RequestRecord& record);
+// Fills in `outcome` and `result`. `response` is null if the connection is reset.
+void describe_response(const api::Response* response, RequestRecord& record);
+
+struct StatementsSummary {
+  std::uint64_t fingerprint = 0;
+  std::uint64_t shape = 0;
+  std::string sql;  // As in RequestRecord.
+  SqlAccess access;
+};
+// Of encoded wire::Commands. The summary shows the first statement that is not a SELECT or BEGIN.
+StatementsSummary summarize_commands(const std::vector<std::string>& commands);
+
+// "request 7.2", or the route of a request without SQL.
+std::string request_name(const RequestRecord& record);
+// Its statement and values, or the route of a request without SQL.
+std::string request_sql(const RequestRecord& record);
+// One printable line without its end.
+std::string request_line(const RequestRecord& record, bool shows_client = false);
+
+}  // namespace lockstep::sim

@@ -1,0 +1,208 @@
+#include "sim/apptest/app/clients/race.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <deque>
+#include <map>
+
+#include "sim/check/history/printable.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr std::size_t kRaceColumnWidth = 54;
+constexpr std::size_t kRaceRequestsShown = 6;
+// Of one client. The oldest are dropped.
+constexpr std::size_t kOpenReadsMax = 16;
+
+// A client's reads that a write may still depend on, once for each table. `other` is the first
+// change by another client after the read.
+using OpenReads = std::deque<Race>;
+
+bool tries_to_change(const RequestRecord& request) {
+  return !request.access.writes.empty() &&
+         (request.changes_rows || request.result.contains("constraint"));
+}
+
+bool writes_its_table(const Race& race) {
+  return race.write->access.writes.contains(race.table);
+}
+
+// `other` was sent after `late`, and its client got the response first.
+bool overtakes(const RequestRecord& other, const RequestRecord& late) {
+  return other.turn > late.turn && std::max(other.turn, other.late_turn) < late.late_turn;
+}
+
+void note_write(const RequestRecord& write, OpenReads& reads, std::optional<Race>& best) {
+  for (Race& race : reads) {
+    const bool is_protected =
+        write.transaction != 0 && race.first->transaction == write.transaction;
+    if (race.other == nullptr || is_protected) continue;
+    race.write = &write;
+    if (!best || writes_its_table(race) || !writes_its_table(*best)) best = race;
+  }
+  // Later writes are taken to depend on later reads, once this one has used up a read.
+  std::erase_if(reads, [&write](const Race& race) {
+    return race.other != nullptr || write.access.writes.contains(race.table);
+  });
+}
+
+void note_request(const RequestRecord& request, OpenReads& reads, Races& found) {
+  // A write that reads the table itself does not depend on an earlier read, and a client that reads
+  // the table after a change is taken to have seen that change.
+  std::erase_if(reads, [&request](const Race& race) {
+    return request.access.reads.contains(race.table) &&
+           (race.other != nullptr || !request.access.writes.empty() ||
+            race.first->content == request.content);
+  });
+  if (tries_to_change(request)) note_write(request, reads, found.stale_write);
+  if (request.outcome != check::Outcome::ok || !request.access.writes.empty()) return;
+  for (const std::string& table : request.access.reads)
+    reads.push_back({.first = &request, .table = table});
+  while (reads.size() > kOpenReadsMax) reads.pop_front();
+}
+
+void note_commit(const RequestRecord& change, std::map<ClientId, OpenReads>& clients,
+                 const RowComparison& compare, Races& found) {
+  std::vector<Race*> candidates;
+  std::vector<const RequestRecord*> requests;
+  for (auto& [client, reads] : clients) {
+    for (Race& race : reads) {
+      if (client == change.client || race.other != nullptr ||
+          !change.published.contains(race.table))
+        continue;
+      candidates.push_back(&race);
+      requests.push_back(race.first);
+    }
+  }
+  if (candidates.empty()) return;
+  const std::vector<RowsChanged> answers = compare(requests, change.committed_at);
+  for (std::size_t i = 0; i < candidates.size(); ++i) {
+    if (answers[i] == RowsChanged::no) continue;
+    Race& race = *candidates[i];
+    race.other = &change;
+    race.is_about_rows = answers[i] == RowsChanged::yes;
+    if (overtakes(change, *race.first)) found.late_response = race;
+  }
+}
+
+// The newest write whose response was overtaken by a request that used its table.
+std::optional<Race> find_late_write(const Journal& journal) {
+  for (auto late = journal.rbegin(); late != journal.rend(); ++late) {
+    for (auto other = late.base(); other != journal.end() && other->turn < late->late_turn;
+         ++other) {
+      auto table = common_table(late->published, other->published);
+      if (!table) table = common_table(late->published, other->access.reads);
+      if (table && other->outcome == check::Outcome::ok && overtakes(*other, *late))
+        return Race{.first = &*late, .other = &*other, .table = *table};
+    }
+  }
+  return std::nullopt;
+}
+
+std::string outcome_in_race(const RequestRecord& request) {
+  std::string text = request.returned.empty() ? request.result : request.returned;
+  if (request.committed_at > 0)
+    text += fmt::format(", committed at index {}", request.committed_at);
+  return text;
+}
+
+std::string stale_read_text(const Race& race) {
+  return fmt::format("Client {} read {} {} in {}, client {} changed {} in {}", race.first->client,
+                     race.is_about_rows ? "rows of" : "the table", race.table,
+                     request_name(*race.first), race.other->client,
+                     race.is_about_rows ? "them" : "it", request_name(*race.other));
+}
+
+std::string late_response_advice(const Race& race) {
+  const std::string events =
+      race.first->published.empty()
+          ? stale_read_text(race)
+          : fmt::format("Client {} changed the table {} in {}, client {} then {} it in {}",
+                        race.first->client, race.table, request_name(*race.first),
+                        race.other->client, race.other->published.empty() ? "read" : "changed",
+                        request_name(*race.other));
+  return fmt::format(
+      "A response arrived after a newer one; if the application keeps results, as in a cache, hold "
+      "a "
+      "lock from the request to the store, or store only if no other write came in between. {}, "
+      "and "
+      "client {} got its response first.",
+      events, race.other->client);
+}
+
+}  // namespace
+
+Races find_races(const Journal& journal, const RowComparison& compare) {
+  std::map<ClientId, OpenReads> clients;
+  Races found;
+  for (const RequestRecord& request : journal) {
+    if (request.turn == 0) continue;
+    note_request(request, clients[request.client], found);
+    if (request.committed_at > 0) note_commit(request, clients, compare, found);
+  }
+  if (!found.late_response) found.late_response = find_late_write(journal);
+  return found;
+}
+
+std::string race_advice(const Race& race) {
+  if (race.write == nullptr) return check::printable(late_response_advice(race));
+  const char* remedy =
+      "put the read and the write into one transaction, or make the write conditional on what was "
+      "read";
+  if (!writes_its_table(race))
+    remedy = "check the condition again in the statement or transaction that writes";
+  else if (race.write->sql.starts_with("INSERT") || race.write->sql.starts_with("insert"))
+    remedy =
+        "put the check and the insert into one transaction, or use a UNIQUE constraint with ON "
+        "CONFLICT";
+  return check::printable(fmt::format(
+      "Two clients raced; {}. {}, and client {} then wrote in {} without reading again.", remedy,
+      stale_read_text(race), race.write->client, request_name(*race.write)));
+}
+
+std::set<std::uint64_t> race_requests(const Race& race) {
+  return {race.first->id, race.other->id, (race.write != nullptr ? race.write : race.other)->id};
+}
+
+std::vector<std::string> race_lines(const Journal& journal, const Race& race) {
+  const bool is_late = race.write == nullptr;
+  std::deque<const RequestRecord*> shown;
+  for (const RequestRecord& request : journal)
+    if (request.turn >= race.first->turn && request.place &&
+        request.turn <= (is_late ? race.first->late_turn : race.write->turn) &&
+        (request.client == race.first->client || request.client == race.other->client))
+      shown.push_back(&request);
+  const std::size_t all = shown.size();
+  // The requests that are farthest from the change go first.
+  for (std::size_t i = shown.size() - 1; i-- > 1 && shown.size() > kRaceRequestsShown;)
+    if (shown[i]->id > race.other->id) shown.erase(shown.begin() + static_cast<std::ptrdiff_t>(i));
+  while (shown.size() > kRaceRequestsShown) shown.erase(shown.begin() + 1);
+  std::vector<std::string> lines{
+      fmt::format("race ({} of {} requests of the two clients):", shown.size(), all),
+      fmt::format("{:8}{:{}}client {}", "", fmt::format("client {}", race.first->client),
+                  kRaceColumnWidth, race.other->client)};
+  const auto add = [&](const RequestRecord& request, bool has_number, const std::string& text) {
+    const std::size_t indent = request.client == race.first->client ? 0 : kRaceColumnWidth;
+    lines.push_back(check::printable(fmt::format(
+        "{:>6}  {:{}}{}", has_number ? place_text(*request.place) : "", "", indent, text)));
+  };
+  for (const RequestRecord* request : shown) {
+    add(*request, true, request_sql(*request));
+    const std::string outcome = "  -> " + outcome_in_race(*request);
+    if (request != race.first)
+      add(*request, false, outcome);
+    else
+      add(*request, false,
+          is_late ? "  (executed, but the response is held)"
+                  : outcome + "  <- this read goes stale");
+  }
+  if (is_late)
+    add(*race.first, true,
+        "  -> " + outcome_in_race(*race.first) + "  <- the response arrives only now");
+  return lines;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,123 @@
+#include "sim/apptest/app/clients/unretried.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <ranges>
+#include <set>
+#include <string_view>
+
+namespace lockstep::sim {
+namespace {
+
+// A retry follows its first attempt within this many requests.
+constexpr std::ptrdiff_t kAttemptsApartMax = 200;
+
+bool committed_unseen(const RequestRecord& request) {
+  return request.committed_at > 0 && request.outcome == check::Outcome::info;
+}
+
+// An interactive transaction, or a request outside of one.
+struct Work : Unretried {
+  const RequestRecord* first_failed = nullptr;
+  bool has_result = false;  // A statement succeeded.
+  bool has_written = false;
+  bool is_done = false;  // It committed, or had a result outside a transaction.
+
+  void add(const RequestRecord& request) {
+    if (first == nullptr && request.access.work_count > 0) first = &request;
+    has_written = has_written || request.access.takes_writer;
+    const bool ends = !is_transaction || request.access.leaves_transaction == false;
+    // The application loses nothing if a rollback fails, or the COMMIT after its reads.
+    if (is_transaction && request.access.rolls_back) return;
+    const bool is_harmless =
+        is_transaction && ends && has_result && !has_written && failed == nullptr;
+    if (!is_harmless && (request.outcome != check::Outcome::ok || request.is_conflict)) {
+      failed = &request;
+      if (first_failed == nullptr) first_failed = failed;
+      return;
+    }
+    has_result = has_result || request.access.work_count > 0;
+    is_done = is_done || ends;
+  }
+};
+
+// By the ID of the first request.
+std::map<std::uint64_t, Work> work_in(const Journal& journal) {
+  std::map<std::uint64_t, Work> all;
+  // A request that is sent again has the baton of its first attempt, but no `transaction`.
+  std::map<std::string_view, std::uint64_t> transactions;
+  for (const RequestRecord& request : journal) {
+    if (!request.place || !request.outcome || request.late_copy_of > 0) continue;
+    std::uint64_t transaction = request.transaction;
+    if (!request.baton.empty())
+      transaction = transactions.try_emplace(request.baton, transaction).first->second;
+    Work& work = all[transaction != 0 ? transaction : request.id];
+    work.is_transaction = transaction != 0;
+    work.add(request);
+  }
+  return all;
+}
+
+}  // namespace
+
+std::optional<Unretried> find_unretried(const Journal& journal) {
+  const std::map<std::uint64_t, Work> all = work_in(journal);
+  // The first statements of later work.
+  std::set<std::uint64_t> begun;
+  std::set<std::uint64_t> done;
+  for (const Work& work : all | std::views::values | std::views::reverse) {
+    if (work.first == nullptr) continue;
+    const std::uint64_t shape = work.first->access.work_shape;
+    if (work.is_done) done.insert(shape);
+    // Work that never had a result is replaced by its next attempt, however that ends.
+    const bool is_retried = (work.has_result ? done : begun).contains(shape);
+    if (work.failed != nullptr && !work.is_done && !is_retried)
+      return static_cast<const Unretried&>(work);
+    begun.insert(shape);
+  }
+  return std::nullopt;
+}
+
+std::vector<Repeated> find_repeated(const Journal& journal) {
+  std::vector<Repeated> repeated;
+  std::map<ClientId, Work> previous;
+  for (const auto& [id, work] : work_in(journal)) {
+    if (work.first == nullptr) continue;
+    Work& before = previous[work.first->client];
+    if (before.is_transaction && before.has_result && before.failed != nullptr && !before.is_done &&
+        before.first->access.work_shape == work.first->access.work_shape)
+      repeated.push_back(
+          {.first = before.first, .failed = before.first_failed, .again = work.first});
+    before = work;
+  }
+  return repeated;
+}
+
+std::vector<const RequestRecord*> find_unconfirmed(const Journal& journal) {
+  std::vector<const RequestRecord*> unconfirmed;
+  std::set<std::string_view> confirmed_keys;
+  for (const RequestRecord& request : journal | std::views::reverse) {
+    if (request.outcome == check::Outcome::ok && request.committed_at == 0 && !request.key.empty())
+      confirmed_keys.insert(request.key);
+    if (committed_unseen(request) && !confirmed_keys.contains(request.key))
+      unconfirmed.push_back(&request);
+  }
+  std::ranges::reverse(unconfirmed);
+  return unconfirmed;
+}
+
+bool repeats_unseen_commit(const Journal& journal, const RequestRecord& request) {
+  return std::ranges::any_of(journal | std::views::reverse | std::views::take(kAttemptsApartMax),
+                             [&request](const RequestRecord& earlier) {
+                               return earlier.key == request.key && committed_unseen(earlier);
+                             });
+}
+
+bool has_abandoned_key(const Journal& journal) {
+  return std::ranges::any_of(find_unconfirmed(journal),
+                             [](const RequestRecord* request) { return !request->key.empty(); });
+}
+
+}  // namespace lockstep::sim

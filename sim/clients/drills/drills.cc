@@ -1,0 +1,75 @@
+#include "sim/clients/drills/drills.h"
+#include <string>
+#include "sim/clients/requests.h"
+#include "sim/world/availability.h"
+#include "sim/world/feature.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+namespace {
+
+// Sizes and speeds vary, but no limit refuses or ends a request sooner than in production.
+Swarm draw_healthy_cluster(Rng& rng, std::size_t voters_min) {
+  Swarm swarm = calm_swarm();
+  swarm.asks_for_grounds = true;
+  swarm.nodes = one_of<std::size_t>(rng, {voters_min, 3, 3, 3, 3, 5});
+  swarm.learner = rng.chance(1, 5) && swarm.nodes > 1;
+  swarm.expect = rng.chance(1, 4) && swarm.nodes > 1;
+  swarm.safety = seconds(1);
+  swarm.clients = 2;
+  swarm.drift_ppm_max = one_of(rng, {0, 100, 50'000});
+  swarm.network.delay_max = microseconds(rng.between(200, 4'000));
+  swarm.network.in_order = rng.chance(1, 2);
+  swarm.disk_speed.sync_max = microseconds(rng.between(100, 4'000));
+  node::NodeOptions& node = swarm.node;
+  node.raft.election_timeout = milliseconds(rng.between(150, 500));
+  node.raft.heartbeat_interval = node.raft.election_timeout / 6;
+  node.apply_timeout = node::NodeOptions().apply_timeout;
+  node.log.segment_bytes = one_of(rng, {16U << 10U, 128U << 10U});
+  node.durable_point_entries = one_of(rng, {10U, 8'192U});
+  node.image_piece_bytes = one_of(rng, {4U << 10U, 256U << 10U});
+  swarm.life.snapshot_interval = seconds(one_of(rng, {1, 10}));
+  return swarm;
+}
+
+}  // namespace
+
+void vary_sizes(Rng& rng, Swarm& swarm) {
+  swarm.node.log_keep_entries = one_of(rng, {0U, 2U, 20U, 10'240U});
+  draw_tunables(rng.derive("tunables"), swarm);
+  for (const TunableRow& row : tunable_rows())
+    if (row.is_disruptive) swarm.tunables.erase(std::string(row.name));
+}
+
+Swarm draw_sweep_swarm(std::uint64_t seed) {
+  Swarm swarm = draw_seed_swarm(seed);
+  if (swarm.kind() == SeedKind::service) return swarm;
+  Rng rng = Rng(seed).derive("drill");
+  std::uint64_t left = rng.below(1'000);
+  for (const Feature& feature : all_features())
+    for (const DrillRow& drill : feature.drills) {
+      if (left < drill.per_1000) {
+        swarm = draw_healthy_cluster(rng, drill.voters_min);
+        swarm.drills.emplace(drill.name);
+        if (drill.configure != nullptr) drill.configure(rng, swarm);
+        return swarm;
+      }
+      left -= drill.per_1000;
+    }
+  return swarm;
+}
+
+void run_drills(World& world) {
+  const Swarm& swarm = world.swarm();
+  for (const Feature& feature : all_features())
+    for (const DrillRow& drill : feature.drills) {
+      if (!swarm.drills.contains(drill.name) || world.violations().any()) continue;
+      if (swarm.nodes < drill.voters_min &&
+          excluded("corruption or removal with fewer than three voters"))
+        continue;
+      drill.run(world);
+    }
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,334 @@
+#include "sim/features/admin/admin_client.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "api/http/cross_site.h"
+#include "base/base64.h"
+#include "sim/features/admin/marked_writes.h"
+#include "sim/features/admin/permission_table.h"
+#include "sim/features/admin/probe.h"
+#include "sim/features/admin/statistics_oracle.h"
+#include "sim/features/admin/users.h"
+#include "sim/oracles/committed_log.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Duration kProbeTimeout = seconds(3);
+constexpr std::uint64_t kProbePauseMaxMs = 700;
+constexpr std::uint64_t kTransferPauseMaxMs = 12'000;
+// Each is kept until the end of the run.
+constexpr unsigned kBackupsMax = 4;
+constexpr Rule kPermissionRule{"permission check is wrong"};
+
+std::string draw_authorization(Rng& rng, const Login& login) {
+  const std::string both = login.user + ':' + login.password;
+  std::string encoded;
+  append_base64(encoded, both);
+  return one_of(rng,
+                {"Basic " + encoded, "basic " + encoded, "Bearer " + both, "Bearer " + encoded});
+}
+
+}  // namespace
+
+class AdminClient::Run {
+ public:
+  explicit Run(World& world)
+      : world_(world), rng_(world.rng().derive("admin client")), watched_(world.size()) {
+    world.on_step.listen([this](const Machine& machine) { watch(machine); });
+    watch_statistics(world);
+    world.final_checks.emplace_back([this] { finish(); });
+  }
+
+  // Requests do not wait for each other, so that they also reach a node that cannot answer.
+  void repeat(TimePoint until, std::uint64_t pause_max_ms, void (Run::*act)()) {
+    const TimePoint next = world_.now() + milliseconds(rng_.below(pause_max_ms) + 1);
+    if (next >= until) return;
+    world_.queue().at(next, [this, until, pause_max_ms, act] {
+      (this->*act)();
+      repeat(until, pause_max_ms, act);
+    });
+  }
+
+  void send_any() {
+    const std::uint64_t choice = rng_.below(20);
+    const std::size_t machine = rng_.below(world_.size());
+    const std::optional<Login> login = draw_login();
+    if (choice < 6) return send(machine, login, draw_status_probe(rng_, world_));
+    if (choice < 10) return send(machine, login, draw_protocol_probe(rng_, world_));
+    if (choice < 12) return send(machine, login, draw_operator_probe(rng_, world_));
+    if (choice < 15) return send(machine, login, writes_.draw(rng_, machine, login));
+    if (choice == 15) return send_and_cancel(machine);
+    const unsigned backups_max = world_.swarm().ballast_bytes > 0 ? 1 : kBackupsMax;
+    if (choice == 16 && backups_sent_++ < backups_max) {
+      Probe backup = draw_backup_probe(rng_);
+      return send(lagging_or(machine), login, std::move(backup));
+    }
+    if (choice == 17 && rng_.chance(1, 2)) return send(machine, login, draw_function_probe(rng_));
+    send(machine, login, draw_value_probe(rng_));
+  }
+
+  void send_transfer() {
+    const std::size_t machine = rng_.below(world_.size());
+    const std::optional<Login> login = draw_login();
+    send(machine, login, draw_transfer_probe(rng_, world_));
+  }
+
+ private:
+  struct Watched {
+    bool has_leader = false;
+    TimePoint had_leader{};  // The last step that began or ended with one.
+    LogIndex readable;
+    std::uint64_t openings = 0;  // It grows whenever the node's state has gone back.
+  };
+  struct Sent {
+    Probe probe;
+    std::size_t machine = 0;
+    std::optional<Login> login;
+    TimePoint at{};
+    LogIndex committed;
+    LogIndex readable;
+    std::uint64_t openings = 0;
+  };
+
+  void watch(const Machine& machine) {
+    Watched& watched = watched_[machine.number()];
+    const bool has_leader = machine.node().core().leader().has_value();
+    if (std::exchange(watched.has_leader, has_leader) || has_leader)
+      watched.had_leader = world_.now();
+    const LogIndex readable = machine.node().newest_hash().index;
+    if (std::exchange(watched.readable, readable) > readable) ++watched.openings;
+  }
+
+  [[nodiscard]] std::uint64_t openings(std::size_t machine) const {
+    return watched_[machine].openings + world_.machine(machine).starts();
+  }
+
+  // A stale backup can come only from a node that is behind.
+  std::size_t lagging_or(std::size_t machine) {
+    if (rng_.chance(1, 3)) return machine;
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (world_.machine(i).running() && watched_[i].readable < watched_[machine].readable)
+        machine = i;
+    return machine;
+  }
+
+  [[nodiscard]] std::optional<Login> application() const {
+    if (users_of(world_) == nullptr) return std::nullopt;
+    return users_of(world_)->logins().front();
+  }
+
+  std::optional<Login> draw_login() {
+    if (users_of(world_) == nullptr || rng_.chance(1, 8)) return std::nullopt;
+    const std::vector<Login>& all = users_of(world_)->logins();
+    Login login = all[rng_.below(all.size())];
+    if (rng_.chance(3, 4)) return login;
+    const std::string& right = login.password;
+    return one_of<Login>(rng_, {{login.user, right + right},
+                                {login.user, right.substr(0, right.size() - 1)},
+                                {login.user, ""},
+                                {login.user, all.back().password},
+                                {"stranger", right},
+                                {"*", ""}});
+  }
+
+  // Lists the statements while a slow one of this client runs, and cancels it if it is there.
+  void send_and_cancel(std::size_t machine) {
+    auto [probe, mark] = writes_.draw_slow(rng_, machine, application());
+    const std::string scope =
+        probe.request.target.starts_with("/db/query") ? "?noleader" : "?timeout=2s";
+    send(machine, application(), std::move(probe));
+    const auto cancel = [this, machine, scope, own = mark](const Exchange& exchange) {
+      if (exchange.fate != Fate::answered || exchange.response.status != 200) return;
+      const JsonCheck list(exchange.response.body);
+      for (std::size_t i = 0; i < list.size("/statements"); ++i) {
+        if (!list.at(fmt::format("/statements/{}/sql", i)).contains(own)) continue;
+        const std::string id = list.at(fmt::format("/statements/{}/id", i));
+        send(machine, application(),
+             {.request = http_request("DELETE", "/statements/" + id + scope),
+              .statuses = {200, 404, 500}});
+      }
+    };
+    world_.queue().after(milliseconds(rng_.between(1, 15)), [this, machine, scope, cancel] {
+      world_.clients().send(machine, http_request("GET", "/statements" + scope), kProbeTimeout,
+                            cancel);
+    });
+  }
+
+  void send(std::size_t machine, const std::optional<Login>& login, Probe probe) {
+    api::Request& request = probe.request;
+    request.client = std::make_shared<const std::string>(fmt::format("admin:{}", ++requests_));
+    request.headers.emplace_back(kOwnLoginHeader, "");
+    if (login) request.headers.emplace_back("authorization", draw_authorization(rng_, *login));
+    if (rng_.chance(1, 4)) request.headers.emplace_back("x-request-id", *request.client);
+    // Only a node may say this of a request.
+    if (rng_.chance(1, 4)) request.headers.emplace_back("lockstep-user", "app");
+    const Machine& node = world_.machine(machine);
+    const auto sent = std::make_shared<const Sent>(
+        Sent{.probe = std::move(probe),
+             .machine = machine,
+             .login = login,
+             .at = world_.now(),
+             .committed = LogIndex{world_.raft_oracle().committed().size()},
+             .readable = node.running() ? node.node().newest_hash().index : LogIndex{},
+             .openings = openings(machine)});
+    world_.clients().send(
+        machine, sent->probe.request, kProbeTimeout, [](const Exchange&) {},
+        [this, sent](const api::Response& response) { judge(*sent, response); });
+  }
+
+  void judge(const Sent& sent, const api::Response& response) {
+    const Machine& machine = world_.machine(sent.machine);
+    if (!machine.running() || response.is_broken) return;
+    const Probe& probe = sent.probe;
+    const auto check = [&](Rule rule, const std::string& problem) {
+      world_.violations().judged(rule);
+      if (problem.empty()) return;
+      world_.violations().report(
+          world_.now(), rule,
+          fmt::format("{} {:.200} on {}{}: {}. The response was HTTP {}: {:.300}",
+                      probe.request.method, probe.request.target, machine.name(),
+                      sent.login ? " as " + sent.login->user : "", problem, response.status,
+                      response.body));
+    };
+    if (users_of(world_) != nullptr) {
+      check(kPermissionRule, check_permission(sent, response));
+      check("audit log is wrong", check_audit(sent, response));
+      if (response.status == 401 || response.status == 403) return;
+    }
+    check("response breaks the HTTP API", check_envelope(probe, response));
+    if (!probe.check) return;
+    const Watched& watched = watched_[sent.machine];
+    check(probe.rule,
+          probe.check({.world = world_,
+                       .machine = machine,
+                       .response = response,
+                       .backups = backups_,
+                       .committed_before = sent.committed,
+                       .readable_before =
+                           openings(sent.machine) == sent.openings ? sent.readable : LogIndex{},
+                       .knew_leader = watched.has_leader || watched.had_leader >= sent.at ||
+                                      machine.node().core().leader().has_value()}));
+  }
+
+  [[nodiscard]] bool permits(std::size_t machine, const Sent& sent) const {
+    return sent.probe.is_misaddressed ||
+           is_permitted(sent.probe.request, users_of(world_)->grants(machine, sent.login));
+  }
+
+  [[nodiscard]] bool is_forged(const Sent& sent) const {
+    for (const auto& [name, value] : sent.probe.request.headers)
+      if (name == api::kForeignOriginHeader)
+        return sent.login && value != users_of(world_)->allowed_origin();
+    return false;
+  }
+
+  [[nodiscard]] std::string check_permission(const Sent& sent,
+                                             const api::Response& response) const {
+    const unsigned status = response.status;
+    if (status == 503) return "";
+    if (is_forged(sent)) return status == 403 ? "" : "another site's page sent it; expected 403";
+    if (!permits(sent.machine, sent))
+      return status == 401 ? "" : "the node's users file does not allow it; expected 401";
+    if (status == 403) return "it has no foreign origin with credentials";
+    const std::string served_by = header_of(response, "X-Rqlite-Served-By");
+    bool any_forbids = false;
+    for (std::size_t i = 0; i < world_.size(); ++i) {
+      if (permits(i, sent)) continue;
+      any_forbids = true;
+      // Addresses may have been swapped, so the host name identifies a node only without that.
+      if (served_by == world_.machine(i).raft_address() &&
+          served_by.starts_with(world_.machine(i).name()))
+        return world_.machine(i).name() + " served it, although its users file does not allow it";
+    }
+    // Hrana has one message for both refusals.
+    const bool may_be_refused = any_forbids && (response.body.starts_with("remote ") ||
+                                                sent.probe.request.target.contains("/pipeline"));
+    return status != 401 || may_be_refused ? "" : "the users file allows it";
+  }
+
+  std::string check_audit(const Sent& sent, const api::Response& response) {
+    const api::Request& request = sent.probe.request;
+    const std::vector<SimUsers::Audited> events = users_of(world_)->take_audited(*request.client);
+    std::vector<SimUsers::Audited> expected;
+    if (!sent.probe.is_misaddressed && !is_forged(sent)) {
+      const bool allowed = permits(sent.machine, sent);
+      const std::string_view kind = allowed ? audit_kind_of(request) : "login";
+      if (!kind.empty())
+        expected.push_back(
+            {.machine = sent.machine,
+             .kind = std::string(kind),
+             .user = sent.login ? sent.login->user : "",
+             .what = request.method + ' ' + request.target.substr(0, request.target.find('?')),
+             .allowed = allowed});
+    }
+    // A busy node has not checked the password.
+    if (events == expected || (events.empty() && response.status == 503)) return "";
+    const auto text = [](const std::vector<SimUsers::Audited>& list) {
+      std::string out;
+      for (const SimUsers::Audited& each : list)
+        out += fmt::format("[{}, {}, {}, {}]", each.kind, each.user, each.what, each.allowed);
+      return out.empty() ? "nothing" : out;
+    };
+    return fmt::format("the audit log has {}, expected {}", text(events), text(expected));
+  }
+
+  [[nodiscard]] std::string check_envelope(const Probe& probe,
+                                           const api::Response& response) const {
+    if (response.status == 503) return "";
+    if (std::ranges::count(probe.statuses, response.status) == 0)
+      return fmt::format("expected HTTP {}", fmt::join(probe.statuses, " or "));
+    const auto id =
+        std::ranges::find(probe.request.headers, "x-request-id", &api::Headers::value_type::first);
+    const std::pair<const char*, std::string> headers[] = {
+        {"X-Request-Id", id == probe.request.headers.end() ? "" : id->second},
+        {"X-Rqlite-Version", "sim"},
+        {"Access-Control-Allow-Origin",
+         users_of(world_) != nullptr ? users_of(world_)->allowed_origin() : ""}};
+    for (const auto& [name, expected] : headers)
+      if (const std::string value = header_of(response, name); value != expected)
+        return fmt::format("{} is '{}', expected '{}'", name, value, expected);
+    return "";
+  }
+
+  void finish() {
+    writes_.judge(world_);
+    sql::DatabaseOptions options = world_.swarm().node.database;
+    options.seed = 1;
+    backups_.judge(world_.violations(), world_.now(),
+                   committed_entries(world_.raft_oracle(), world_.wire_oracle()), options);
+  }
+
+  World& world_;
+  Rng rng_;
+  std::vector<Watched> watched_;
+  MarkedWrites writes_;
+  BackupOracle backups_;
+  std::uint64_t requests_ = 0;
+  unsigned backups_sent_ = 0;
+};
+
+AdminClient::AdminClient(World& world) : world_(world) {}
+AdminClient::~AdminClient() = default;
+
+AdminClient::Run& AdminClient::run() {
+  if (!run_) run_ = std::make_unique<Run>(world_);
+  return *run_;
+}
+
+void AdminClient::start(TimePoint until) {
+  run().repeat(until, kProbePauseMaxMs, &Run::send_any);
+}
+
+void AdminClient::start_transfers(TimePoint until) {
+  run().repeat(until, kTransferPauseMaxMs, &Run::send_transfer);
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,150 @@
+#include "sim/features/archive/archive_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include "sim/features/archive/archive.h"
+#include "sim/features/archive/restore_oracle.h"
+#include "sim/machine/store/memory_store.h"
+#include "sim/machine/util/excluded.h"
+
+namespace lockstep::sim {
+
+Result<std::string> ArchiveOracle::get(const std::string& name) const {
+  const auto found = store_.objects().find(kArchivePrefix + name);
+  if (found == store_.objects().end()) return fail(Errc::not_found, name + " does not exist");
+  return found->second.bytes;
+}
+
+std::vector<std::string> ArchiveOracle::list(const std::string& prefix) const {
+  const std::string_view folder = kArchivePrefix;
+  std::vector<std::string> names;
+  for (auto each = store_.objects().lower_bound(kArchivePrefix + prefix);
+       each != store_.objects().end() && each->first.starts_with(kArchivePrefix + prefix); ++each)
+    names.push_back(each->first.substr(folder.size()));
+  return names;
+}
+
+// ArchiveWriterOracle checks whether the deletion is allowed.
+void ArchiveOracle::deleted(const node::ObjectName& name) {
+  const auto bases = list(node::name_prefix(name.history, node::ObjectKind::base));
+  const LogIndex end = name.kind == node::ObjectKind::log ? name.last : name.first;
+  if (bases.empty() || bases.back() == to_string(name) ||
+      node::parse_object_name(bases.back())->first < end)
+    retired_.insert(name.history);
+}
+
+void ArchiveOracle::after_step(const node::Node& node) {
+  static_assert(excluded("the hashes of replicas"));
+  const wire::HashPoint point = node.newest_hash();
+  if (point.index == LogIndex{} || !node.core().term_at(point.index)) return;
+  hashes_[node.core().membership_at(point.index).cluster].try_emplace(point.index, point.hash);
+}
+
+void ArchiveOracle::check(TimePoint now) {
+  auto histories = node::read_catalog(list(""));
+  std::erase_if(histories, [this](const node::ArchiveHistory& history) {
+    return history.bases.empty() ||
+           (retired_.contains(history.name) && excluded("histories that retention deletes")) ||
+           (is_damaged_ && history.ranges().empty()) ||
+           std::ranges::none_of(hashes_, [&history](const auto& known) {
+             return to_string(known.first) == history.cluster();
+           });
+  });
+  if (histories.empty()) return;
+  for (const node::ArchiveHistory& history : histories) {
+    if (is_damaged_ && excluded("damaged archives")) break;
+    violations_.judged("archive has a gap");
+    const LogIndex end = node::state_index(*history.tail());
+    if (!history.newest_base_reaches(end))
+      return violations_.report(now, "archive has a gap",
+                                fmt::format("{} and the log after it do not reach index {}",
+                                            to_string(history.bases.back()), end.value));
+  }
+  const node::ArchiveHistory& history = histories[rng_.below(histories.size())];
+  const auto ranges = history.ranges();
+  const node::RestorableRange& range = ranges[rng_.below(ranges.size())];
+  const LogIndex index{rng_.between(range.first.value, range.last.value)};
+  const auto span = static_cast<std::uint64_t>(range.until.unix_ms - range.from.unix_ms);
+  switch (rng_.below(4)) {
+    case 0:
+      check_restore(
+          now, history,
+          {.index = std::max(range.first, std::min(range.last, history.bases.back().last))});
+      break;
+    case 1:
+      check_restore(now, history, {.index = range.last});
+      break;
+    case 2:
+      // A stale base of a deposed leader may have any time, and no log.
+      if (ranges.size() == 1 && history.bases.front().last == range.first)
+        check_restore(now, history,
+                      {.time = WallTime{range.from.unix_ms +
+                                        static_cast<std::int64_t>(rng_.below(span + 1))}});
+      break;
+    default:
+      check_damaged(now, history, index);
+  }
+  check_restore(now, history, {.index = index});
+}
+
+bool ArchiveOracle::check_index(TimePoint now, const node::Node& node, LogIndex index) {
+  for (const auto& history : node::read_catalog(list(to_string(node.core().membership().cluster))))
+    for (const node::RestorableRange& range : history.ranges()) {
+      if (index < range.first || index > range.last) continue;
+      if (check_restore(now, history, {.index = index})) return true;
+    }
+  return false;
+}
+
+bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& history,
+                                  const node::RestorePoint& point) {
+  MemoryFile file;
+  const auto restored = node::restore_archive(
+      history, point, [this](const std::string& name) { return get(name); }, file);
+  if (!restored) {
+    if (!is_damaged_ || !excluded("damaged archives"))
+      violations_.report(now, "archive restores the wrong state", restored.error().text);
+    return false;
+  }
+  if (point.index && restored->index != *point.index)
+    violations_.report(now, "archive restores the wrong state",
+                       fmt::format("a restore to index {} ended at {}", point.index->value,
+                                   restored->index.value));
+  check_hash(now, history, restored->index, hash_of_restored(file.bytes, restored->state));
+  return true;
+}
+
+void ArchiveOracle::check_damaged(TimePoint now, node::ArchiveHistory history, LogIndex index) {
+  auto& objects = rng_.chance(1, 2) ? history.logs : history.parts;
+  if (objects.empty()) return;
+  const auto victim = objects.begin() + static_cast<std::ptrdiff_t>(rng_.below(objects.size()));
+  const std::string damaged = to_string(*victim);
+  if (rng_.chance(1, 2)) objects.erase(victim);
+  const auto read = [this, &damaged](const std::string& name) {
+    auto bytes = get(name);
+    if (bytes && name == damaged) (*bytes)[rng_.below(bytes->size())] ^= 1;
+    return bytes;
+  };
+  MemoryFile file;
+  if (const auto restored = node::restore_archive(history, {.index = index}, read, file))
+    check_hash(now, history, index, hash_of_restored(file.bytes, restored->state));
+}
+
+void ArchiveOracle::check_hash(TimePoint now, const node::ArchiveHistory& history, LogIndex index,
+                               std::uint64_t hash) {
+  for (const auto& [cluster, hashes] : hashes_) {
+    const auto known = hashes.find(index);
+    if (to_string(cluster) != history.cluster() || known == hashes.end()) continue;
+    violations_.judged("archive restores the wrong state");
+    if (known->second == hash) continue;
+    violations_.report(now, "archive restores the wrong state",
+                       fmt::format("history {} gives the hash {:016x} at index {}, where a replica "
+                                   "had {:016x}",
+                                   history.name, hash, index.value, known->second));
+  }
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,56 @@
+// ArchiveOracle restores databases from the simulated target. A restore must give the hash that a
+// replica reported at that index. With a damaged or missing object it must give that hash or fail.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/rng.h"
+#include "node/archive/catalog.h"
+#include "node/node.h"
+#include "node/recovery/restore.h"
+#include "sim/machine/store/object_store.h"
+#include "sim/oracles/violation.h"
+
+namespace lockstep::sim {
+
+class ArchiveOracle {
+ public:
+  ArchiveOracle(Violations& violations, const SimStore& store, Rng rng)
+      : violations_(violations), store_(store), rng_(rng) {}
+
+  // A node is about to delete this object.
+  void deleted(const node::ObjectName& name);
+  // From now on the stored objects may have gaps, and a restore may fail.
+  void expect_damage() { is_damaged_ = true; }
+
+  // Records the node's newest hash.
+  void after_step(const node::Node& node);
+  // Looks for gaps, and restores one history at some indexes and at a time.
+  void check(TimePoint now);
+  // Restores the node's cluster at `index`. Returns false if no history can.
+  bool check_index(TimePoint now, const node::Node& node, LogIndex index);
+
+ private:
+  [[nodiscard]] Result<std::string> get(const std::string& name) const;
+  [[nodiscard]] std::vector<std::string> list(const std::string& prefix) const;
+  // Returns whether the restore succeeded.
+  bool check_restore(TimePoint now, const node::ArchiveHistory& history,
+                     const node::RestorePoint& point);
+  void check_damaged(TimePoint now, node::ArchiveHistory history, LogIndex index);
+  void check_hash(TimePoint now, const node::ArchiveHistory& history, LogIndex index,
+                  std::uint64_t hash);
+
+  Violations& violations_;
+  const SimStore& store_;
+  Rng rng_;
+  bool is_damaged_ = false;
+  // Histories that retention has begun to delete whole. A deposed leader may still add to them.
+  std::set<std::string> retired_;
+  std::map<ClusterId, std::map<LogIndex, std::uint64_t>> hashes_;
+};
+
+}  // namespace lockstep::sim

@@ -1,0 +1,168 @@
+#include "sim/features/changes/change_copy.h"
+
+#include <fmt/format.h>
+
+#include <boost/json.hpp>
+#include <deque>
+#include <map>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "api/json/json_response.h"
+#include "base/check.h"
+#include "sim/features/changes/event_members.h"
+#include "sim/machine/util/excluded.h"
+#include "sim/oracles/differential.h"
+
+namespace lockstep::sim {
+namespace {
+
+namespace json = boost::json;
+
+// The feed has this in place of invalid UTF-8.
+constexpr std::string_view kReplacementCharacter = "\xef\xbf\xbd";
+
+bool is_replaced_text(const json::value& value) {
+  return value.is_string() &&
+         std::string_view(value.get_string().data(), value.get_string().size())
+             .contains(kReplacementCharacter) &&
+         excluded("invalid UTF-8 in the change feed");
+}
+
+// Builds one statement with parameters.
+class RowStatement {
+ public:
+  std::string parameter(const json::value& value) {
+    wire::Value& bound = statement_.parameters.emplace_back().value;
+    if (value.is_int64()) bound = value.get_int64();
+    if (value.is_double()) bound = value.get_double();
+    if (value.is_string())
+      bound = std::string_view(value.get_string().data(), value.get_string().size());
+    if (value.is_array()) {
+      std::string& bytes = blobs_.emplace_back();
+      for (const json::value& byte : value.get_array()) bytes += static_cast<char>(byte.as_int64());
+      bound = wire::BlobBytes{bytes};
+    }
+    return "?";
+  }
+
+  sql::StatementResult run(PlainSqlite& database, const std::string& text) {
+    statement_.sql = text;
+    return database
+        .run({.kind = wire::CommandKind::request, .stamp = {}, .statements = {statement_}})
+        .statements.at(0);
+  }
+
+ private:
+  wire::Statement statement_;
+  std::deque<std::string> blobs_;
+};
+
+std::string error_in(const sql::StatementResult& result) {
+  const auto* const error = std::get_if<sql::SqlError>(&result.outcome);
+  return error == nullptr ? "" : error->text;
+}
+
+// A row is removed only if it has all the values of `before`.
+std::string remove_row(PlainSqlite& copy, const json::object& event) {
+  RowStatement statement;
+  std::string text = fmt::format("DELETE FROM \"{}\" WHERE 1", text_member(event, "table"));
+  if (event.contains("old_row_id"))
+    text += " AND rowid=" + statement.parameter(event.at("old_row_id"));
+  for (const auto& column : event.at("before").as_object())
+    if (!is_replaced_text(column.value()))
+      text +=
+          fmt::format(" AND \"{}\" IS {}", column.key_c_str(), statement.parameter(column.value()));
+  const sql::StatementResult result = statement.run(copy, text);
+  const auto* const counters = std::get_if<sql::Counters>(&result.outcome);
+  if (counters == nullptr) return error_in(result);
+  return counters->rows_affected == 1 ? "" : "the copy has no row with the values of \"before\"";
+}
+
+std::string insert_row(PlainSqlite& copy, const json::object& event) {
+  const std::string table = text_member(event, "table");
+  const sql::StatementResult columns = RowStatement().run(
+      copy, fmt::format("SELECT name FROM pragma_table_xinfo('{}') WHERE hidden=0", table));
+  RowStatement statement;
+  std::string names;
+  std::string values;
+  if (event.contains("new_row_id")) {
+    names = ",rowid";
+    values = "," + statement.parameter(event.at("new_row_id"));
+  }
+  for (const sql::Cell& cell : std::get<sql::Rows>(columns.outcome).cells) {
+    const auto& name = std::get<std::string>(cell);
+    const auto* const value = event.at("after").as_object().if_contains(name);
+    if (value == nullptr) return "\"after\" lacks the column " + name;
+    names += ",\"" + name + '"';
+    values += "," + statement.parameter(*value);
+  }
+  if (names.empty()) return "the copy has no such table";
+  return error_in(statement.run(copy, fmt::format("INSERT INTO \"{}\"({}) VALUES({})", table,
+                                                  names.substr(1), values.substr(1))));
+}
+
+std::string rows_text(const sql::CommandResult& rows) {
+  std::string text = api::render({.result = &rows, .error = {}, .time = {}, .raft_index = {}}, {})
+                         .value_or("rows that JSON cannot represent");
+  // An invalid byte is rendered as an escape, and the character that stands for it is not.
+  constexpr std::string_view kEscape = "\\ufffd";
+  for (std::size_t at = text.find(kEscape); at != std::string::npos; at = text.find(kEscape, at))
+    text.replace(at, kEscape.size(), kReplacementCharacter);
+  return text;
+}
+
+}  // namespace
+
+// The events include what triggers did, so the copy has none.
+ChangeCopy::ChangeCopy(std::string file) : copy_(std::move(file)) {
+  // A stream may have written its rows with this PRAGMA.
+  RowStatement().run(copy_, "PRAGMA ignore_check_constraints = ON");
+  const sql::StatementResult objects =
+      RowStatement().run(copy_,
+                         "SELECT type, name FROM sqlite_schema WHERE type = 'trigger' OR sql LIKE "
+                         "'CREATE VIRTUAL%'");
+  const auto& cells = std::get<sql::Rows>(objects.outcome).cells;
+  for (std::size_t i = 0; i < cells.size(); i += 2) {
+    const auto& name = std::get<std::string>(cells[i + 1]);
+    if (std::get<std::string>(cells[i]) == "table") {
+      virtual_tables_.insert({name, name + "_content"});
+      continue;
+    }
+    const std::string error =
+        error_in(RowStatement().run(copy_, fmt::format("DROP TRIGGER \"{}\"", name)));
+    CHECK(error.empty());
+  }
+}
+
+std::string ChangeCopy::apply(const std::string& event_text) {
+  const json::object event = json::parse(event_text).as_object();
+  const std::string op = text_member(event, "op");
+  const std::string table = text_member(event, "table");
+  const std::string sql = text_member(event, "sql");
+  if (sql.starts_with("CREATE VIRTUAL")) virtual_tables_.insert({table, table + "_content"});
+  if (virtual_tables_.contains(table) || sql.starts_with("CREATE TRIGGER") ||
+      sql.starts_with("DROP TRIGGER"))
+    return "";
+  if (op == "SCHEMA") return error_in(RowStatement().run(copy_, sql));
+  if (event.contains("error")) return "no such event was expected";
+  std::string error = op == "INSERT" ? "" : remove_row(copy_, event);
+  return error.empty() && op != "DELETE" ? insert_row(copy_, event) : error;
+}
+
+std::string ChangeCopy::difference_from(std::string file) {
+  std::map<std::string, sql::CommandResult> copied = copy_.tables();
+  std::map<std::string, sql::CommandResult> right = PlainSqlite(std::move(file)).tables();
+  for (const auto& [name, rows] : copied) right.try_emplace(name);
+  for (const auto& [name, rows] : right) {
+    if (name == "sqlite_schema" || virtual_tables_.contains(name)) continue;
+    const std::string got = rows_text(copied[name]);
+    const std::string expected = rows_text(rows);
+    if (got != expected)
+      return fmt::format("the copy of table {}: {}", name, difference(got, expected));
+  }
+  return "";
+}
+
+}  // namespace lockstep::sim

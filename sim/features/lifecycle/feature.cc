@@ -1,0 +1,89 @@
+// Bootstrap, membership, upgrades, stops and planned changes of leader.
+#include "sim/clients/drills/drills.h"
+#include "sim/clients/requests.h"
+#include "sim/features/features.h"
+#include "sim/features/lifecycle/damage_drill.h"
+#include "sim/features/lifecycle/drain_drill.h"
+#include "sim/features/lifecycle/preference_drill.h"
+#include "sim/features/lifecycle/removal_drill.h"
+#include "sim/features/lifecycle/reopen_drill.h"
+#include "sim/features/lifecycle/stall_drill.h"
+#include "sim/features/lifecycle/stop_drill.h"
+#include "sim/world/settings.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+namespace {
+
+void vary_stops(Rng& rng, Swarm& swarm) {
+  swarm.life.step_down = !rng.chance(1, 4);
+  if (rng.chance(1, 3)) swarm.life.shutdown_delay = milliseconds(rng.between(50, 2'000));
+  swarm.write_queue.timeout = milliseconds(one_of(rng, {1, 50, 400}));
+  swarm.write_queue.batch_size = one_of(rng, {1U, 3U, 128U});
+}
+
+void vary_removals(Rng& rng, Swarm& swarm) {
+  vary_stops(rng, swarm);
+  swarm.life.stop_when_removed = rng.chance(1, 4);
+  if (!rng.chance(1, 3)) return;
+  swarm.life.reap.voters = milliseconds(one_of(rng, {1'500, 4'500, 6'000}));
+  swarm.life.reap.read_replicas = milliseconds(one_of(rng, {0, 1'500, 6'000}));
+}
+
+void vary_restarts(Rng& rng, Swarm& swarm) {
+  vary_removals(rng, swarm);
+  swarm.archives = rng.chance(2, 3);
+}
+
+void run_damage_scenes(World& world) {
+  for (std::uint64_t scene = 0; scene < 3; ++scene) {
+    Rng rng = world.rng().derive("damage drill", scene);
+    const LastBatchDamage damage = draw_last_batch_damage(world, rng);
+    run_damage_drill(world, damage, rng);
+  }
+}
+
+}  // namespace
+
+Feature lifecycle_feature() {
+  Feature feature{.name = "lifecycle"};
+  feature.declare = [](PlanSettings& settings, Swarm& s) {
+    settings.flag("bootstrap_expect", s.expect);
+    settings.number("discovery", s.discovery.mode, 0, 2);
+    settings.number("discovery/discovery_expect", s.discovery.expect, 0, kPlanNodesMax);
+    settings.number("discovery/discovery_failures_per_100", s.discovery.failures_per_100, 0, 100);
+    settings.flag("discovery/discovery_partial", s.discovery.partial);
+    settings.flag("discovery/discovery_foreign", s.discovery.foreign);
+    settings.flag("discovery/discovery_dead_record", s.discovery.dead_record);
+    settings.flag("discovery/discovery_partitioned", s.discovery.starts_partitioned);
+    settings.weight("member_changes", s.weight_of(Fault::change_member));
+    settings.weight("upgrades/binary_swaps", s.weight_of(Fault::replace_binary));
+    settings.weight("upgrades/version_raises", s.weight_of(Fault::raise_version));
+    settings.number("max_cluster_version", s.node.versions.max, 1, wire::kReleaseVersions.max);
+    settings.time("upgrade_restart_max", s.restart_max);
+    settings.time("snapshot_interval", s.life.snapshot_interval);
+    settings.time("reap/reap_timeout", s.life.reap.voters);
+    settings.time("reap/reap_replica_timeout", s.life.reap.read_replicas);
+    settings.flag("stop_when_removed", s.life.stop_when_removed);
+    settings.flag("stop_transfers_leadership", s.life.step_down);
+    settings.time("shutdown_delay", s.life.shutdown_delay);
+  };
+  feature.tunables = {
+#include "sim/features/lifecycle/tunables.inc"
+  };
+  feature.tunables = mark_disruptive(feature.tunables);
+  // The reopen drill is the last, because a plan may name several and it leaves corruption behind.
+  feature.drills = {
+      {"stop_drill", 20, 1, vary_restarts, run_stop_drill},
+      {"drain_drill", 30, 1, vary_stops, run_drain_drill},
+      {"removal_drill", 30, 3, vary_removals, run_removal_drill},
+      {"stall_drill", 15, 3, nullptr, run_stall_drill},
+      {"preference_drill", 20, 3, nullptr, run_preference_drill},
+      {"damage_drill", 20, 3, vary_sizes, run_damage_scenes},
+      {"reopen_drill", 35, 3, vary_sizes, run_reopen_drill},
+  };
+  return feature;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,23 @@
+// The invariants of this folder's subject. See Invariant in sim/oracles/invariants.h.
+{"election without a cause", Topic::contact,
+ "A healthy leader keeps its term and its healthy followers."},
+{"healthy request failed", Topic::requests,
+ "A healthy node serves every request while at most one follower or client is faulty."},
+{"healthy request delayed", Topic::requests,
+ "A faulty follower or client delays other requests only within the documented limits."},
+{"failover too slow", Topic::election,
+ "After the loss of the leader alone, writes succeed again within four election timeouts, "
+ "and two more for each split vote."},
+{"WAL exceeds its limit", Topic::storage,
+ "Short reads keep the WAL below -db-wal-max-size, and a faulty client or follower below "
+ "twice that."},
+{"transaction failed without a conflict", Topic::requests,
+ "A transaction on a healthy node survives a failover, unless it conflicts with another."},
+{"transaction delayed other writes", Topic::requests,
+ "An open transaction delays other writes only within the documented limits."},
+{"planned stop failed a request", Topic::requests,
+ "Behind a load balancer that checks readiness, a rolling restart fails no request."},
+{"commit not applied exactly once", Topic::requests,
+ "Each acknowledged commit takes effect once, whichever leaders received it."},
+{"stored key differs from the response", Topic::requests,
+ "A committed row has the generated key that its client was told."},

@@ -1,0 +1,47 @@
+// The Raft log, the database files, snapshots and repairs.
+#include "sim/clients/final/finale.h"
+#include "sim/features/features.h"
+#include "sim/features/storage/idle_check.h"
+#include "sim/features/storage/storage_watch.h"
+#include "sim/world/settings.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+Feature storage_feature() {
+  Feature feature{.name = "storage"};
+  feature.declare = [](PlanSettings& settings, Swarm& s) {
+    settings.flag("check_reopening", s.reopens);
+    settings.flag("check_power_loss", s.tries_power_losses);
+    settings.number("segment_bytes", s.node.log.segment_bytes, 16 << 10, kSettingMax);
+    settings.number("long_batch_bytes", s.node.log.long_batch_bytes, 4 << 10, kSettingMax);
+    settings.number("portion_bytes", s.node.log.portion_bytes, 4 << 10, kSettingMax);
+    settings.number("snapshot_entries", s.node.durable_point_entries, 1, kSettingMax);
+    settings.number("snapshot_chunk_bytes", s.node.image_piece_bytes, 4 << 10, kSettingMax);
+    settings.number("trailing_entries", s.node.log_keep_entries, 0, kSettingMax);
+    settings.number("retained_log_bytes", s.node.held_log_bytes_min, 0, kSettingMax);
+    settings.number("checkpoint_wal_bytes", s.node.checkpoint_wal_bytes, 4 << 10, kSettingMax);
+    settings.number("wal_bytes", s.node.wal_bytes_max, 64 << 10, kSettingMax);
+    settings.time("scrub_interval", s.node.scrub_interval);
+    settings.number("ballast_bytes", s.ballast_bytes, 0, 64 << 20);
+  };
+  feature.tunables = {
+#include "sim/features/storage/tunables.inc"
+  };
+  feature.tunables = mark_disruptive(feature.tunables, {"snapshot_sender_jobs"});
+  feature.defences = {
+#include "sim/features/storage/defences.inc"
+  };
+  feature.attach = [](World& world) { world.part<StorageWatch>(); };
+  feature.recovered = [](World& world) {
+    if (world.swarm().kind() != SeedKind::safety) return;
+    check_all_answered(world);
+    judge_idle_cluster(world);
+  };
+  feature.finish = [](World& world) {
+    if (world.swarm().kind() != SeedKind::drill) judge_idle_cluster(world);
+  };
+  return feature;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,79 @@
+#include "sim/features/storage/log_oracle.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "sim/machine/util/excluded.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Rule kLogTooLong{"Raft log not compacted"};
+// Time is counted in samples, which a paused process does not give.
+constexpr Duration kLogSampleInterval = milliseconds(250);
+// A sender releases its snapshot after 5 s without a request, and checks once a second. The
+// simulator runs a clock at half speed at worst.
+constexpr auto kSamplesAfterCatchUp = 2 * seconds(7) / kLogSampleInterval;
+// A sender retains the log until the receiver has been silent for five minutes.
+constexpr auto kSamplesAfterSilence = 2 * seconds(302) / kLogSampleInterval;
+
+}  // namespace
+
+void LogOracle::transfers_snapshot(std::size_t machine) {
+  Seen& seen = seen_[machine];
+  static_assert(excluded("logs retained for a snapshot transfer"));
+  if (!seen.retained) seen.retained = seen.durable;
+  seen.silent_samples = seen.caught_up_samples = 0;
+}
+
+void LogOracle::age_retention(Seen& seen, const raft::Core& core) {
+  const auto has_caught_up = [&](const raft::Member& member) {
+    return member.id == core.leader() || core.match_index(member.id) >= seen.commit;
+  };
+  const bool none_lags = core.role() == raft::Role::leader &&
+                         std::ranges::all_of(core.membership().members, has_caught_up);
+  seen.caught_up_samples = none_lags ? seen.caught_up_samples + 1 : 0;
+  if (++seen.silent_samples > kSamplesAfterSilence || seen.caught_up_samples > kSamplesAfterCatchUp)
+    seen.retained.reset();
+}
+
+std::string LogOracle::excess(std::size_t machine, const node::NodeStatus& status) const {
+  const LogIndex needed =
+      std::min(status.durable, seen_[machine].retained.value_or(status.durable));
+  if (status.first_index.value + trailing_entries_ > needed.value) return "";
+  return fmt::format(
+      "the log starts at index {} after the snapshot at index {}; expected at most {} entries up "
+      "to "
+      "index {}",
+      status.first_index.value, status.durable.value, trailing_entries_, needed.value);
+}
+
+void LogOracle::after_step(TimePoint now, const Machine& machine) {
+  Seen& seen = seen_[machine.number()];
+  const bool is_same_process = std::exchange(seen.start, machine.starts()) == machine.starts();
+  if (is_same_process && now < seen.next_sample) return;
+  seen.next_sample = now + kLogSampleInterval;
+  static_assert(excluded("the state of the Raft core"));
+  const node::NodeStatus status = machine.node().status();
+  if (seen.retained) seen.retained = std::min(*seen.retained, status.durable);
+  // An operator's snapshot may ask for more trailing entries. So may the automatic one that is
+  // under way at that moment, so one long log is no violation.
+  static_assert(excluded("one long Raft log"));
+  if (is_same_process && status.durable > seen.durable &&
+      status.snapshots == seen.requested_snapshots) {
+    violations_.judged(kLogTooLong);
+    const std::string text = excess(machine.number(), status);
+    if (std::exchange(seen.was_too_long, !text.empty()) && !text.empty())
+      violations_.report(now, kLogTooLong, machine.name() + ": " + text);
+  } else if (!is_same_process || status.snapshots != seen.requested_snapshots) {
+    seen.was_too_long = false;
+  }
+  if (seen.retained) age_retention(seen, machine.node().core());
+  seen.durable = status.durable;
+  seen.commit = status.commit;
+  seen.requested_snapshots = status.snapshots;
+}
+
+}  // namespace lockstep::sim

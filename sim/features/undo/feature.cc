@@ -1,0 +1,26 @@
+// The undo of a commit or a table. The imports of sim/features/loads/ run it under faults.
+#include "sim/clients/drills/drills.h"
+#include "sim/features/features.h"
+#include "sim/features/undo/undo_drill.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+
+namespace {
+
+void vary_foreign_keys(Rng& rng, Swarm& swarm) {
+  vary_sizes(rng, swarm);
+  swarm.node.database.foreign_keys = rng.chance(2, 3);
+}
+
+}  // namespace
+
+Feature undo_feature() {
+  Feature feature{.name = "undo"};
+  feature.drills = {
+      {"undo_drill", 20, 1, vary_foreign_keys, run_undo_drill},
+  };
+  return feature;
+}
+
+}  // namespace lockstep::sim

@@ -1,0 +1,38 @@
+// Coverage: what a run, or a sweep, has tried: faults, rare places, and the rules that were judged.
+// A long sweep in which one of them never came up proves nothing about it, and fails.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/codec.h"
+#include "sim/faults/fault_tally.h"
+#include "sim/machine/disk/disk.h"
+#include "sim/machine/signs.h"
+#include "sim/oracles/violation.h"
+#include "sim/world/instruments/run_instruments.h"
+
+namespace lockstep::sim {
+
+struct Coverage {
+  FaultCounts faults{};
+  Signs signs{};
+  Refusals refusals{};  // of all disks
+  Judged judged{};
+  InstrumentCounts instruments;
+
+  void add(const Coverage& other);
+  // A table with a line for each.
+  [[nodiscard]] std::string describe() const;
+  // Names of what never had an effect, or was never judged, though so many seeds should have seen
+  // it.
+  [[nodiscard]] std::vector<std::string> missing(std::uint64_t seeds) const;
+  // "NAME (N): STORY" for each defensive branch that fewer than 1 in 100 of `seeds` took.
+  [[nodiscard]] std::vector<std::string> rare_defences(std::uint64_t seeds) const;
+};
+
+void encode(const Coverage& coverage, Encoder& out);
+// Whether there were enough bytes, the decoder knows.
+Coverage decode_coverage(Decoder& in);
+
+}  // namespace lockstep::sim
