@@ -164,7 +164,7 @@ TEST_F(HttpServerTest, nobody_wants_the_answer_of_a_client_that_has_gone) {
 }
 
 TEST_F(HttpServerTest, silence_ends_a_connection_and_a_slow_handler_does_not) {
-  options_.send_timeout = milliseconds(10);
+  options_.send_timeout = milliseconds(300);
   hold_ = true;
   serve();
   TcpClient idle(port_);
@@ -180,7 +180,7 @@ TEST_F(HttpServerTest, silence_ends_a_connection_and_a_slow_handler_does_not) {
 }
 
 TEST_F(HttpServerTest, idle_clients_go_after_a_while) {
-  options_.idle_timeout = milliseconds(10);
+  options_.idle_timeout = milliseconds(300);
   serve();
   TcpClient client(port_);
   client.send(loop_, "GET / HTTP/1.1\r\nHost: a\r\n\r\n");

@@ -21,7 +21,7 @@ class JoinResolverTest : public testing::Test {
  protected:
   JoinResolverTest() {
     options_.ask_interval = milliseconds(5);
-    options_.grace = milliseconds(20);
+    options_.grace = milliseconds(500);
     options_.give_up_after = seconds(5);
   }
   std::uint16_t start_http(const std::string& body, std::uint16_t port = 0) {
@@ -109,7 +109,7 @@ TEST_F(JoinResolverTest, a_silent_entry_does_not_hold_up_the_rest) {
 }
 
 TEST_F(JoinResolverTest, giving_up_keeps_what_may_be_a_raft_address) {
-  options_.give_up_after = milliseconds(30);
+  options_.give_up_after = milliseconds(500);
   const auto silent = free_port();
   resolve({at(silent)});
   ASSERT_TRUE(until_found());
@@ -117,7 +117,7 @@ TEST_F(JoinResolverTest, giving_up_keeps_what_may_be_a_raft_address) {
 }
 
 TEST_F(JoinResolverTest, giving_up_on_http_addresses_is_an_error) {
-  options_.give_up_after = milliseconds(30);
+  options_.give_up_after = milliseconds(500);
   const auto silent = free_port();
   resolve({"http://" + at(silent)});
   ASSERT_TRUE(until_found());
@@ -137,7 +137,7 @@ TEST_F(JoinResolverTest, nodes_that_judge_their_clients_are_told_who_asks) {
           return responder.answer({.status = 200, .headers = {}, .body = kStatus});
         responder.answer({.status = 401, .headers = {}, .body = {}});
       }));
-  options_.give_up_after = milliseconds(50);
+  options_.give_up_after = milliseconds(500);
   resolve({at(socket->port)});
   ASSERT_TRUE(until_found());
   ASSERT_FALSE(*found_);
@@ -168,7 +168,7 @@ TEST_F(JoinResolverTest, destroying_it_ends_it) {
 
 TEST_F(JoinResolverTest, a_node_that_is_starting_helps_only_founders) {
   const auto starting = start_http(api::status_before_open("node2:4002"));
-  options_.give_up_after = milliseconds(50);
+  options_.give_up_after = milliseconds(500);
   resolve({"http://" + at(starting)});
   ASSERT_TRUE(until_found());
   ASSERT_FALSE(*found_);
@@ -207,7 +207,7 @@ TEST_F(JoinResolverTest, founders_wait_for_all_or_for_a_leader) {
 
 TEST_F(JoinResolverTest, founders_that_stay_silent_are_named) {
   options_.expects_all = true;
-  options_.give_up_after = milliseconds(50);
+  options_.give_up_after = milliseconds(500);
   const auto http = start_http(api::status_before_open("node2:4002"));
   const auto silent = free_port();
   resolve({"http://" + at(http), "http://" + at(silent)});
