@@ -176,10 +176,10 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "fault aimed at a checkpoint",
     "fault aimed at a message",
     "fault aimed at an earlier fault's recovery",
-    "50 commits of the register clients",
-    "50 commits of the Hrana clients",
-    "50 commits of the racing programs",
-    "50 commits of the generated programs",
+    "register clients made 50 commits",
+    "Hrana clients made 50 commits",
+    "racing programs made 50 commits",
+    "generated programs made 50 commits",
 };
 
 }  // namespace lockstep::sim

@@ -64,6 +64,10 @@ class Violations {
     if (clients_only_ && !clients_notice(rule)) return;
     if (!first_) first_ = Violation{std::string(rule.name()), std::move(text), when};
   }
+  // Appends to the text of the violation, if there is one.
+  void add_detail(std::string_view text) {
+    if (first_) first_->text += text;
+  }
   // Ends the run as a violation would, but with an empty rule: the run has no verdict.
   void give_up() {
     if (!first_) first_ = Violation{};

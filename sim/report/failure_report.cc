@@ -21,6 +21,7 @@ constexpr std::size_t kEventColumnsMax = 170;
 constexpr std::size_t kActualLinesMax = 8;
 constexpr std::size_t kFindingLinesMax = 5;
 constexpr std::size_t kErrorLinesMax = 3;
+constexpr std::size_t kDrillLogLinesMax = 15;
 // It begins the last line of the violation of a workload file's invariant.
 constexpr std::string_view kAdviceLine = "\nadvice: ";
 
@@ -147,8 +148,10 @@ std::string failure_report(const SeedReport& report, const Evidence* evidence,
     add_advice(violation.text.substr(advice_at + kAdviceLine.size()), lines);
   if (evidence != nullptr) add_findings(evidence->findings, lines);
   add_configuration(report.swarm, lines);
-  // The evidence is about the main cluster.
-  if (evidence != nullptr && !violation.text.contains(kOtherClusterLine))
+  if (evidence != nullptr && violation.text.contains(kOtherClusterLine))
+    add_events("log of the drill's clusters (of similar lines, the latest):",
+               evidence->events.select(kDrillLogLinesMax), lines);
+  else if (evidence != nullptr)
     add_evidence(*evidence, violation.when, lines);
   const Duration traced = seconds(evidence != nullptr && evidence->events.wait_began() ? 2 : 1);
   const std::string command = check::printable(replay);

@@ -48,13 +48,14 @@ bool is_alert(const TraceEvent& event) {
 RelevantEvents::RelevantEvents(const Violation& violation)
     : focus_(focus_of(violation.text)),
       is_sql_invariant_(violation.rule == "SQL invariant violated"),
+      is_of_drill_cluster_(violation.text.contains(kOtherClusterLine)),
       violated_at_(violation.when) {
   const Invariant* invariant = find_invariant(violation.rule);
   topic_ = invariant == nullptr ? Topic::liveness : invariant->topic;
   // The index is followed by the user's own words and rows, which name no node or operation.
   if (is_sql_invariant_) focus_ = focus_of(violation.text.substr(0, violation.text.find(',')));
   // These texts list the state of every node, which singles nothing out.
-  if (topic_ != Topic::liveness) return;
+  if (topic_ != Topic::liveness || is_of_drill_cluster_) return;
   focus_ = {};
   if (const auto wait = stated_wait(violation.text); wait && violation.rule != kCrashed)
     wait_began_ = std::max(TimePoint{}, violated_at_ - *wait);
@@ -192,6 +193,12 @@ void RelevantEvents::follow_wait(const TraceEvent& event) {
 
 bool RelevantEvents::add(const TraceEvent& event) {
   ++sequence_;
+  if (is_of_drill_cluster_) {
+    if (event.kind == EventKind::log && event.node.empty())
+      keep(direct_, event, similarity_key(event));
+    last_direct_ = violated_at_;
+    return false;
+  }
   follow_wait(event);
   if (event.kind == EventKind::node && event.type == "start") starts_[event.node] = event.step;
   if (is_direct(event)) {

@@ -328,6 +328,12 @@ SeedReport play_plan(const Plan& plan, const RunOptions& options, std::optional<
   const LiveRunScope live(options.live, world, [&player] { return player.record(); });
   if (options.watch) options.watch(world);
   player.play(give_up, report);
+  for (const PlanSetting& each : plan.settings)
+    if (each.name == "final_drills" && each.value != 0)
+      report.warnings[each.line] = fmt::format(
+          "line {}: final_drills no longer runs a drill; name the one that the plan needs, such as "
+          "stop_drill=1",
+          each.line);
   if (missed != nullptr) *missed = player.missed();
   if (options.record) options.record(player.record());
   complete_report(world, report);

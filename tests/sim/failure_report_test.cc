@@ -221,5 +221,14 @@ TEST(FailureReport, shows_the_clusters_of_a_drill_instead_of_the_main_one) {
   EXPECT_TRUE(text.contains(": s1 ") && !text.contains("state at")) << text;
 }
 
+TEST(FailureReport, shows_the_restored_cluster_and_its_log) {
+  std::string text;
+  for (int noise = 1; noise <= 20 && text.empty(); ++noise)
+    text = report_with(bug_named("failed_restore_uploads"), "drill cluster ",
+                       "lockstep-plan 1\nnodes 1\nset backup=1\nnoise " + std::to_string(noise) +
+                           "\n\n0.1 ready\n1 heal\n");
+  EXPECT_TRUE(text.contains("starting without the backup")) << text;
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim

@@ -116,7 +116,9 @@ void BackupBucket::judge(const std::string& key, const SimStore::Object* next) {
   if (is_kept(key, old)) return;
   violations_.report(
       queue_.now(), "good backup lost",
-      fmt::format("{} of cluster '{}' was replaced, and has no other name", key, owner));
+      fmt::format(
+          "{} of cluster '{}' was replaced by cluster '{}' at index {}, and has no other name", key,
+          owner, label.cluster, label.index.value));
 }
 
 bool BackupBucket::is_kept(const std::string& key, const SimStore::Object& old) const {

@@ -107,7 +107,9 @@ class SimBackups::Run {
           return world_.run_until(condition, bound);
         },
         rng_.derive("drill"));
+    if (world_.violations().any()) return;
     drill_->run();
+    world_.violations().add_detail(drill_->state_line());
   }
 
   void start_staging() {

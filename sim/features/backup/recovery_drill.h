@@ -32,6 +32,8 @@ class RecoveryDrill {
                 Rng rng);
 
   void run();
+  // See SideCluster::state_line().
+  [[nodiscard]] std::string state_line() const { return cluster_ ? cluster_->state_line() : ""; }
 
  private:
   enum class Backup : std::uint8_t { intact, absent, corrupt, unreachable };

@@ -56,8 +56,13 @@ std::string replay(hrana::PlainSession& session, const Unit& unit, std::size_t c
     // The last rowid may be that of an earlier unit of the stream.
     if (step.seen && unit.follows && session.last_rowid() == 0) outcome.rowid = step.seen->rowid;
     if (step.seen && step.seen->text() != outcome.text()) {
-      differs = fmt::format("{:.150}: {}", step.statement.sql,
-                            difference(step.seen->text(), outcome.text()));
+      const std::string got = step.seen->text();
+      const std::string expected = outcome.text();
+      const auto same =
+          static_cast<std::size_t>(std::ranges::mismatch(got, expected).in1 - got.begin());
+      const std::size_t from = same - std::min<std::size_t>(same, 50);
+      differs = fmt::format("{:.100}\ngot      ...{:.100}\nexpected ...{:.100}", step.statement.sql,
+                            got.substr(from), expected.substr(from));
       break;
     }
     if (outcome.is_ok()) continue;
@@ -94,7 +99,7 @@ class UnitOracle {
     for (const UnitStep& step : unit.steps) sql += fmt::format("{:.150}; ", step.statement.sql);
     world_.violations().report(
         world_.now(), rule,
-        fmt::format("generated unit {}, with foreign_keys = {}: {}\nIts statements: {:.400}",
+        fmt::format("generated unit {}, with foreign_keys = {}: {}\nIts statements: {:.300}",
                     unit.number, unit.foreign_keys, otherwise, sql));
   }
 
@@ -175,8 +180,9 @@ class UnitOracle {
       if (found.empty()) break;
     }
     expect(unit.has_session_reads ? kSessionRule : kResultRule, unit, differs.empty(),
-           fmt::format("it matches no state from index {} to {}; on the last, {}",
-                       unit.oldest.value, newest.value, differs));
+           fmt::format("it matches no state from commit {} to {}; on that of index {}, {}",
+                       unit.oldest.value, newest.value,
+                       state_at(newest) == 0 ? 0 : indexes_[state_at(newest) - 1].value, differs));
   }
 
   World& world_;

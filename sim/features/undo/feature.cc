@@ -17,6 +17,7 @@ void vary_foreign_keys(Rng& rng, Swarm& swarm) {
 
 Feature undo_feature() {
   Feature feature{.name = "undo"};
+  feature.is_subject = [](const Swarm& swarm) { return swarm.admin.imports; };
   feature.drills = {
       {"undo_drill", 20, 1, vary_foreign_keys, run_undo_drill},
   };

@@ -119,5 +119,12 @@ TEST(Player, a_divergence_in_the_final_checks_is_placed_after_heal) {
             "the replay diverges from the recorded run after line 8 (heal at 3.000 s)");
 }
 
+TEST(Player, warns_that_final_drills_has_no_effect) {
+  const SeedReport report =
+      run_plan(parse_plan("lockstep-plan 1\nset final_drills=1\n1 heal\n").value(), {});
+  ASSERT_EQ(report.warnings.size(), 1U);
+  EXPECT_TRUE(report.warnings.begin()->second.contains("stop_drill=1"));
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim
