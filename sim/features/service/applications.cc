@@ -159,7 +159,8 @@ void Applications::plan_transaction(Application& application) {
 }
 
 void Applications::send_statement(Application& application) {
-  world_.queue().after(application.statements.front().pause, [this, &application] {
+  const std::size_t leaders = world_.raft_oracle().leaders().size();
+  world_.queue().after(application.statements.front().pause, [this, &application, leaders] {
     const Statement& statement = application.statements.front();
     const bool commits = application.statements.size() == 1;
     if (commits) ledger_[application.write].outcome = check::Outcome::info;
@@ -177,7 +178,8 @@ void Applications::send_statement(Application& application) {
          .writes = true,
          .is_in_transaction = true,
          .is_judged = application.is_judged,
-         .locked_keys = has_keys ? application.locked_keys : std::nullopt},
+         .locked_keys = has_keys ? application.locked_keys : std::nullopt,
+         .leaders_before = has_keys ? std::optional(leaders) : std::nullopt},
         [this, &application](const ProbeResult& result) { on_statement(application, result); });
   });
 }

@@ -76,7 +76,13 @@ void ServiceOracle::finish(std::uint64_t id, const Exchange& exchange) {
   const bool has_error = response.body.starts_with('{') && response.body.contains("error\"");
   const bool has_succeeded =
       exchange.fate == Fate::answered && response.status == 200 && !has_error;
-  const bool may_fail = call.met_long_outage || (call.failover && call.probe.has_large_result) ||
+  // A leader trusts only the reservations of keys that its predecessor has confirmed.
+  const bool has_missed_a_leader =
+      world_.swarm().concurrent_transactions && call.probe.leaders_before &&
+      world_.raft_oracle().leaders().size() >= *call.probe.leaders_before + 2 &&
+      response.body.contains("SQLITE_BUSY_SNAPSHOT");
+  const bool may_fail = call.met_long_outage || has_missed_a_leader ||
+                        (call.failover && call.probe.has_large_result) ||
                         (call.probe.locked_keys &&
                          has_lost_keys_for_a_cause(world_, *call.probe.locked_keys, response.body));
   const bool is_judged =

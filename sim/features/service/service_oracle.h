@@ -31,6 +31,8 @@ struct ProbeRequest {
   bool is_in_transaction = false;
   bool is_judged = true;  // False if its stream has been served by a node with a fault.
   std::optional<LockedKeys> locked_keys = {};
+  // If its transaction has generated a key: the number of leaders up to its previous response.
+  std::optional<std::size_t> leaders_before = {};
 };
 
 struct ProbeResult {
