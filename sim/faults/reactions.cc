@@ -188,6 +188,17 @@ void Nemesis::react_to_stream_commits() {
     if (std::exchange(stream_proposals_, proposals.size()) == proposals.size()) return;
     if (wants(Fault::clog) && wants(Fault::hand_over) && reactions_.chance(1, 10))
       return delay_steps_until_reelection(machine.number());
+    // The others may commit the entry, but the leader steps down without having learnt that.
+    if (wants(Fault::one_way) && proposals.back().statements.size() == 1 &&
+        reactions_.chance(1, 8)) {
+      world_.queue().after(microseconds(1), [this, leader = machine.number()] {
+        if (!active()) return;
+        count(Fault::one_way);
+        injector_.inject(step_on(Verb::block_inbound, leader)
+                             .set(Param::length, 3 * world_.swarm().node.raft.election_timeout));
+      });
+      return;
+    }
     const Fault fault = wants(Fault::kill) ? Fault::kill : Fault::power_loss;
     const bool is_autocommit = proposals.back().statements.size() == 1;
     if (!wants(fault) || !reactions_.chance(1, is_autocommit ? 4 : 40)) return;

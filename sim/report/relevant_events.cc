@@ -131,7 +131,8 @@ bool RelevantEvents::is_direct(const TraceEvent& event) {
     const std::string key = event.text("key");
     const bool by_key = key.starts_with("task ") && focus_.operations.contains(first_number(key));
     return by_key || carries_operation(event.text("text"), event.text("values")) ||
-           (at_index && (topic_ == Topic::requests || topic_ == Topic::database));
+           (at_index && (topic_ == Topic::requests || topic_ == Topic::database ||
+                         (topic_ == Topic::reads && focus_.nodes.empty())));
   }
   if (event.kind != EventKind::message || !event.text("name").starts_with("Forward")) return false;
   const std::uint64_t request = event.number("request").value_or(0);

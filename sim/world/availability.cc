@@ -73,7 +73,7 @@ Swarm draw_availability_swarm(Rng& rng) {
   Swarm swarm = calm_swarm();
   swarm.asks_for_grounds = true;
   swarm.disturbed =
-      any_of_these(rng, {nothing, nothing, nothing, follower, follower, follower, client, client,
+      any_of_these(rng, {nothing, client, client, follower, follower, follower, client, client,
                          client, leader, leader, leader, rolling_restart, rolling_restart});
   const bool needs_quorum = swarm.disturbed == follower || changes_leader(swarm);
   swarm.nodes = any_of_these<std::size_t>(rng, {needs_quorum ? 3U : 1U, 3, 3, 3, 3, 5});

@@ -266,7 +266,7 @@ void draw_stream_settings(Rng& rng, Swarm& swarm) {
 
 void draw_interactive(Rng rng, Swarm& swarm) {
   // Generated SQL reads the whole schema, and its oracle does not follow the Hrana clients.
-  swarm.hrana_clients = rng.chance(1, 5) && !swarm.draws(Act::any);
+  swarm.hrana_clients = rng.chance(1, 3) && !swarm.draws(Act::any);
   if (swarm.hrana_clients) swarm.clients = std::min<std::size_t>(swarm.clients, 3);
   if (rng.chance(1, 12)) {
     swarm.acts[static_cast<std::size_t>(Act::interactive_lists)] = pick(rng, {40u, 150u});
@@ -331,7 +331,7 @@ void draw_generated_programs(Rng rng, Swarm& swarm) {
   // SQLite's.
   const bool has_other_sql = swarm.draws(Act::any) || swarm.draws(Act::evolve) ||
                              swarm.hrana_clients || swarm.changes.enabled || swarm.expires_keys;
-  if (has_other_sql || !rng.chance(2, 5)) return;
+  if (has_other_sql || !rng.chance(3, 5)) return;
   swarm.generated_programs = true;
   swarm.clients = std::min<std::size_t>(swarm.clients, 3);
   swarm.node.database.foreign_keys = rng.chance(1, 2);

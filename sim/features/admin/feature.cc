@@ -23,7 +23,7 @@ Feature admin_feature() {
        [](World& world, TimePoint until) { world.part<AdminClient>().start_transfers(until); }},
   };
   feature.drills = {
-      {"statistics_drill", 10, 1, vary_sizes, run_statistics_drill},
+      {"statistics_drill", 20, 1, vary_sizes, run_statistics_drill},
   };
   feature.attach = [](World& world) {
     SimUsers* const users = users_of(world);

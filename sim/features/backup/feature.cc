@@ -57,7 +57,7 @@ Feature backup_feature() {
 #include "sim/features/backup/tunables.inc"
   };
   feature.drills = {
-      {"backup_drill", 35, 1, vary_side_clusters, run_backup_scenes},
+      {"backup_drill", 45, 1, vary_side_clusters, run_backup_scenes},
       {"archive_drill", 35, 1, vary_side_clusters, run_archive_scenes},
   };
   feature.attach = [](World& world) {

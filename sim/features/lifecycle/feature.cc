@@ -75,12 +75,12 @@ Feature lifecycle_feature() {
   feature.tunables = mark_disruptive(feature.tunables);
   // The reopen drill is the last, because a plan may name several and it leaves corruption behind.
   feature.drills = {
-      {"stop_drill", 20, 1, vary_restarts, run_stop_drill},
+      {"stop_drill", 35, 1, vary_restarts, run_stop_drill},
       {"drain_drill", 30, 1, vary_stops, run_drain_drill},
       {"removal_drill", 30, 3, vary_removals, run_removal_drill},
-      {"stall_drill", 15, 3, nullptr, run_stall_drill},
-      {"preference_drill", 20, 3, nullptr, run_preference_drill},
-      {"damage_drill", 20, 3, vary_sizes, run_damage_scenes},
+      {"stall_drill", 20, 3, nullptr, run_stall_drill},
+      {"preference_drill", 45, 3, nullptr, run_preference_drill},
+      {"damage_drill", 35, 3, vary_sizes, run_damage_scenes},
       {"reopen_drill", 35, 3, vary_sizes, run_reopen_drill},
   };
   return feature;

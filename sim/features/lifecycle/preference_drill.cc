@@ -64,7 +64,10 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   };
 
   bool play_scene() {
-    if (!prefer({}) || !converge()) return false;
+    if (!prefer({})) return false;
+    // A node that never notices the empty list stays healthy, and could be chosen at once.
+    world_.run_for(seconds(1));
+    if (!converge()) return false;
     target_ = draw_voter_except(leader(), leader());
     switch (rng_.below(8)) {
       case 0:
