@@ -12,13 +12,13 @@
 #include <thread>
 #include <vector>
 
-#include "env/lanes.h"
-#include "host/runtime/loop.h"
-#include "host/runtime/thread_lanes.h"
 #include <pthread.h>
 #include <array>
 #include <memory>
 #include <string_view>
+#include "env/lanes.h"
+#include "host/runtime/loop.h"
+#include "host/runtime/thread_lanes.h"
 
 namespace lockstep::host {
 namespace THIS_FILE {
@@ -102,13 +102,16 @@ class LanesAtHome : public ::testing::Test {
 
   // A lane passes a job to its own thread if the event loop was slow just then, as it can be on a
   // busy machine. So this offers `work` until the event loop's thread takes it.
-  void run_on_event_loop(std::function<void()> work, std::function<void()> done, int attempts = 10'000) {
+  void run_on_event_loop(std::function<void()> work, std::function<void()> done,
+                         int attempts = 10'000) {
     if (attempts == 0) {
       ADD_FAILURE() << "the event loop's thread takes no job";
       return loop_.stop();
     }
     const auto has_run = std::make_shared<bool>(false);
-    lanes_.run(kApply, [work, has_run] {
+    lanes_.run(
+        kApply,
+        [work, has_run] {
           *has_run = is_event_loop_thread();
           if (*has_run) work();
         },
@@ -136,8 +139,8 @@ class LanesAtHome : public ::testing::Test {
 };
 
 TEST_F(LanesAtHome, a_short_job_of_an_idle_node_runs_on_the_strand_thread) {
-tell([&] { run_on_event_loop([] {}, [&] { loop_.stop(); }); });
-EXPECT_EQ(lanes_.counts(kApply).here, 1u);
+  tell([&] { run_on_event_loop([] {}, [&] { loop_.stop(); }); });
+  EXPECT_EQ(lanes_.counts(kApply).here, 1u);
 }
 
 TEST_F(LanesAtHome, an_image_job_never_runs_on_the_strand_thread) {
@@ -152,20 +155,38 @@ TEST_F(LanesAtHome, an_image_job_never_runs_on_the_strand_thread) {
 }
 
 TEST_F(LanesAtHome, turns_go_on_during_a_long_job_and_its_done_is_a_turn) {
-std::string order;
-// Jobs of the lane that come meanwhile wait for it, and others do not.
-const auto add_second_job = [&] { lanes_.run(kApply, [&] { order += 'b'; }, [&] { order += 'c'; loop_.stop(); }); };
-tell([&] { tick();
-run_on_event_loop([&] { loop_.post_from_any_thread(add_second_job); await_ticks(5); order += 'a'; },
- [&] { EXPECT_TRUE(is_event_loop_thread()); });
-});
-EXPECT_EQ(order, "abc");
+  std::string order;
+  // Jobs of the lane that come meanwhile wait for it, and others do not.
+  const auto add_second_job = [&] {
+    lanes_.run(
+        kApply, [&] { order += 'b'; },
+        [&] {
+          order += 'c';
+          loop_.stop();
+        });
+  };
+  tell([&] {
+    tick();
+    run_on_event_loop(
+        [&] {
+          loop_.post_from_any_thread(add_second_job);
+          await_ticks(5);
+          order += 'a';
+        },
+        [&] { EXPECT_TRUE(is_event_loop_thread()); });
+  });
+  EXPECT_EQ(order, "abc");
 }
 
 TEST_F(LanesAtHome, after_a_long_job_the_lane_uses_its_own_thread_for_a_while) {
-tell([&] { tick();
-run_on_event_loop([&] { await_ticks(4); }, [&] { lanes_.run(kApply, [] { EXPECT_FALSE(is_event_loop_thread()); }, [&] { loop_.stop(); }); });
-});
+  tell([&] {
+    tick();
+    run_on_event_loop(
+        [&] { await_ticks(4); },
+        [&] {
+          lanes_.run(kApply, [] { EXPECT_FALSE(is_event_loop_thread()); }, [&] { loop_.stop(); });
+        });
+  });
 }
 
 TEST_F(LanesAtHome, a_busy_strand_passes_its_job_on) {
@@ -203,13 +224,27 @@ TEST_F(LanesAtHome, a_job_waits_for_no_row_of_long_turns) {
 }
 
 TEST_F(LanesAtHome, stopping_waits_for_a_job_that_another_strand_thread_began) {
-std::atomic<bool> finish = false;
-bool done = false;
-const auto stop = [&] {
-std::thread release([&] { std::this_thread::sleep_for(milliseconds(5)); finish = true; });
-lanes_.stop(); EXPECT_TRUE(finish); release.join(); loop_.stop(); };
-tell([&] { run_on_event_loop([&] { loop_.post_from_any_thread(stop); wait_for(finish); }, [&] { done = true; }); });
-EXPECT_FALSE(done);
+  std::atomic<bool> finish = false;
+  bool done = false;
+  const auto stop = [&] {
+    std::thread release([&] {
+      std::this_thread::sleep_for(milliseconds(5));
+      finish = true;
+    });
+    lanes_.stop();
+    EXPECT_TRUE(finish);
+    release.join();
+    loop_.stop();
+  };
+  tell([&] {
+    run_on_event_loop(
+        [&] {
+          loop_.post_from_any_thread(stop);
+          wait_for(finish);
+        },
+        [&] { done = true; });
+  });
+  EXPECT_FALSE(done);
 }
 
 TEST_F(LanesAtHome, jobs_keep_their_order_whoever_does_them) {
