@@ -137,6 +137,8 @@ bool RelevantEvents::is_direct(const TraceEvent& event) {
   if (event.kind != EventKind::message || !event.text("name").starts_with("Forward")) return false;
   const std::uint64_t request = event.number("request").value_or(0);
   if (carries_operation(event.text("body"), event.text("body"))) forwards_.insert(request);
+  // Reports of progress and cancellations repeat, and would displace the request itself.
+  if (event.number("status") == 102U || event.text("name") == "ForwardCancel") return false;
   return event.type != "send" && event.number("status") != 200U && forwards_.contains(request);
 }
 
