@@ -161,7 +161,7 @@ struct Swarm {
   bool expires_keys = false;
   bool hrana_clients = false;       // See sim/features/transactions/hrana_clients.h.
   bool generated_programs = false;  // See sim/features/sql/generated_programs.h.
-  // These two are cluster settings. See sim/world/admin/transaction_settings.h.
+  // These two are cluster settings. See sim/world/life/transaction_settings.h.
   bool concurrent_transactions = false;
   bool stream_foreign_keys = false;
   bool switches_transaction_mode = false;  // The Hrana workload turns concurrent mode on and off.
