@@ -3,20 +3,14 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <string_view>
 #include "api/http/message.h"
 #include "base/rng.h"
+#include "sim/machine/util/draws.h"
 
 namespace lockstep::sim {
-
-template <class T>
-T one_of(Rng& rng, std::initializer_list<T> from) {
-  return *std::next(from.begin(), static_cast<std::ptrdiff_t>(rng.below(from.size())));
-}
 
 api::Request http_request(std::string method, std::string target, std::string body = {});
 // The values of a header, joined by commas; "" if the response has none.

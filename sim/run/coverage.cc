@@ -60,6 +60,7 @@ void Coverage::add(const Coverage& other) {
   add_each(signs, other.signs);
   add_each(refusals, other.refusals);
   add_each(judged, other.judged);
+  add_each(workloads, other.workloads);
   add_each(instruments.tunables, other.instruments.tunables);
   add_each(instruments.defences, other.instruments.defences);
 }
@@ -81,7 +82,11 @@ std::string Coverage::describe() const {
   Columns defences;
   for (std::size_t i = 0; i < instruments.defences.size(); ++i)
     defences.add(instruments.defences[i], defence_rows()[i].name);
-  return text + "coverage probes (times reached):\n" + rare.text() +
+  Columns clients;
+  for (std::size_t i = 0; const std::string_view name : workload_names())
+    clients.add(workloads[i++], name);
+  return text + "workloads (seeds that ran them):\n" + clients.text() +
+         "coverage probes (times reached):\n" + rare.text() +
          "tunables (seeds that used a varied value):\n" + tunables.text() +
          "defensive branches (seeds that took them):\n" + defences.text() +
          "invariants (times checked, not times violated):\n" + rules.text();
@@ -123,6 +128,7 @@ void encode(const Coverage& coverage, Encoder& out) {
   for (const std::uint64_t count : coverage.signs) out.u64(count);
   for (const std::uint64_t count : coverage.refusals) out.u64(count);
   for (const std::uint64_t count : coverage.judged) out.u64(count);
+  for (const std::uint64_t count : coverage.workloads) out.u64(count);
   for (const std::uint64_t count : coverage.instruments.tunables) out.u64(count);
   for (const std::uint64_t count : coverage.instruments.defences) out.u64(count);
 }
@@ -137,6 +143,7 @@ Coverage decode_coverage(Decoder& in) {
   for (std::uint64_t& count : coverage.signs) count = in.u64();
   for (std::uint64_t& count : coverage.refusals) count = in.u64();
   for (std::uint64_t& count : coverage.judged) count = in.u64();
+  for (std::uint64_t& count : coverage.workloads) count = in.u64();
   for (std::uint64_t& count : coverage.instruments.tunables) count = in.u64();
   for (std::uint64_t& count : coverage.instruments.defences) count = in.u64();
   return coverage;

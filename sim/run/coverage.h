@@ -10,6 +10,7 @@
 #include "sim/machine/disk/disk.h"
 #include "sim/machine/signs.h"
 #include "sim/oracles/violation.h"
+#include "sim/run/workloads.h"
 #include "sim/world/instruments/run_instruments.h"
 
 namespace lockstep::sim {
@@ -20,6 +21,8 @@ struct Coverage {
   Refusals refusals{};  // of all disks
   Judged judged{};
   InstrumentCounts instruments;
+  // The seeds that ran each of workload_names().
+  std::vector<std::uint64_t> workloads = std::vector<std::uint64_t>(workload_names().size());
 
   void add(const Coverage& other);
   // A table with a line for each.

@@ -146,6 +146,10 @@ SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
   if (is_set_up && !world.violations().any()) {
     record_marker(recorder, Verb::ready);
     start_workloads(seed, world, recorder);
+    const auto started = workloads_of(seed, world.swarm());
+    for (std::size_t i = 0; const std::string_view name : workload_names())
+      report.coverage.workloads[i++] =
+          static_cast<std::uint64_t>(std::ranges::count(started, name));
     for (const Feature& feature : all_features())
       if (feature.disturb != nullptr && !world.violations().any())
         feature.disturb(world, recorder, world.now() + world.swarm().safety);

@@ -39,6 +39,12 @@ struct Feature {
   std::string_view name;
   // Whether a report names it among the subjects of a seed.
   bool (*is_subject)(const Swarm&) = nullptr;
+  // A seed draws the machines and the faults, and then calls each of these three for all features.
+  // The first draws the feature's settings, and the second those that depend on other features.
+  void (*draw)(const Rng&, Swarm&) = nullptr;
+  void (*adapt)(const Rng&, Swarm&) = nullptr;
+  // --soak and --workload skip this one. A feature that makes a service seed ends the drawing.
+  void (*extend)(const Rng&, Swarm&) = nullptr;
   // Gives its members of Swarm their names and ranges in a plan.
   void (*declare)(PlanSettings&, Swarm&) = nullptr;
   std::vector<TunableRow> tunables = {};

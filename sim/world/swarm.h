@@ -195,10 +195,6 @@ struct Swarm {
 // The defaults of a scripted drama: three nodes, a fast and faultless world.
 Swarm calm_swarm();
 Swarm draw_swarm(Rng rng);
-// The part of draw_swarm() that sets Swarm::life.
-void draw_life(Rng rng, Swarm& swarm);
-// Adds the generated programs to some of the swarms that have no other SQL workload.
-void draw_generated_programs(Rng rng, Swarm& swarm);
 // Applies the limits that a swarm with Act::any needs.
 void limit_generated_sql(Swarm& swarm);
 // A few lines for people.

@@ -12,6 +12,10 @@ namespace lockstep::sim {
 Feature admin_feature() {
   Feature feature{.name = "admin"};
   feature.is_subject = [](const Swarm& swarm) { return swarm.admin.requests; };
+  feature.draw = [](const Rng& rng, Swarm& swarm) {
+    swarm.admin.users = rng.derive("users").chance(1, 8);
+    swarm.admin.requests = swarm.admin.users || rng.derive("admin requests").chance(1, 8);
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) { settings.flag("users", s.admin.users); };
   feature.workloads = {
       {"admin_requests", [](std::uint64_t, const Swarm& swarm) { return swarm.admin.requests; },

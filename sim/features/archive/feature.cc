@@ -11,6 +11,9 @@ namespace lockstep::sim {
 Feature archive_feature() {
   Feature feature{.name = "archive"};
   feature.is_subject = [](const Swarm& swarm) { return swarm.archives; };
+  feature.draw = [](const Rng& rng, Swarm& swarm) {
+    swarm.archives = rng.derive("archive", 10).chance(1, 8);
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) { settings.flag("archive", s.archives); };
   feature.tunables = {
 #include "sim/features/archive/tunables.inc"

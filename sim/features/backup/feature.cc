@@ -52,6 +52,9 @@ void run_archive_scenes(World& world) {
 Feature backup_feature() {
   Feature feature{.name = "backup"};
   feature.is_subject = [](const Swarm& swarm) { return swarm.backups; };
+  feature.draw = [](const Rng& rng, Swarm& swarm) {
+    swarm.backups = rng.derive("backups", 372).chance(1, 8);
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) { settings.flag("backup", s.backups); };
   feature.tunables = {
 #include "sim/features/backup/tunables.inc"

@@ -1,14 +1,32 @@
 // The expiry of idempotency keys.
 #include "sim/features/features.h"
 #include "sim/features/keys/key_sender.h"
+#include "sim/machine/util/draws.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/settings.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+namespace {
+
+// The other workloads with keys count on them for longer.
+void draw_key_expiry(Rng rng, Swarm& swarm) {
+  const bool uses_keys = swarm.loads || swarm.draws(Act::order);
+  if (!rng.chance(1, 6) || (uses_keys && excluded("short key retention with retries"))) return;
+  swarm.expires_keys = true;
+  swarm.node.database.keys = {.count_min = one_of<std::int64_t>(rng, {2, 10}),
+                              .count_max = one_of<std::int64_t>(rng, {10, 40}),
+                              .age_ms = one_of<std::int64_t>(rng, {300, 3'000})};
+}
+
+}  // namespace
 
 Feature keys_feature() {
   Feature feature{.name = "keys"};
   feature.is_subject = [](const Swarm& swarm) { return swarm.expires_keys; };
+  feature.adapt = [](const Rng& rng, Swarm& swarm) {
+    draw_key_expiry(rng.derive("key expiry"), swarm);
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) {
     settings.flag("key_expiry", s.expires_keys);
     settings.number("key_expiry/keys_kept_min", s.node.database.keys.count_min, 1, kSettingMax);

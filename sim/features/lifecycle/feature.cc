@@ -1,4 +1,5 @@
 // Bootstrap, membership, upgrades, stops and planned changes of leader.
+#include <array>
 #include "sim/clients/drills/drills.h"
 #include "sim/clients/requests.h"
 #include "sim/features/features.h"
@@ -9,7 +10,11 @@
 #include "sim/features/lifecycle/reopen_drill.h"
 #include "sim/features/lifecycle/stall_drill.h"
 #include "sim/features/lifecycle/stop_drill.h"
+#include "sim/machine/util/draws.h"
+#include "sim/machine/util/excluded.h"
+#include "sim/world/life/damage.h"
 #include "sim/world/settings.h"
+#include "sim/world/upgrades.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -44,10 +49,34 @@ void run_damage_scenes(World& world) {
   }
 }
 
+void draw_life(Rng rng, Swarm& swarm) {
+  constexpr std::array kSnapshotSeconds = {1, 10, 10, 10};
+  // A leader needs up to 4 s to notice a silence, so two of these are longer than that.
+  constexpr std::array kReapMilliseconds = {0, 300, 1'500, 4'500, 6'000};
+  api::LifeOptions& life = swarm.life;
+  life.snapshot_interval = seconds(kSnapshotSeconds[rng.below(kSnapshotSeconds.size())]);
+  // Only a node that leads until its exit must upload the rest of the archive itself.
+  life.step_down = !rng.chance(1, swarm.archives ? 2 : 8);
+  if (Rng delay = rng.derive("shutdown delay"); delay.chance(1, 4))
+    life.shutdown_delay = milliseconds(delay.between(50, 2'000));
+  if (!swarm.draws(Fault::change_member)) return;
+  life.stop_when_removed = rng.chance(1, 3);
+  // Reaping removes any node.
+  if (damages_disks(swarm) && excluded("removals that leave half of the voters damaged")) return;
+  if (!rng.chance(1, 2)) return;
+  life.reap.voters = milliseconds(kReapMilliseconds[rng.below(kReapMilliseconds.size())]);
+  life.reap.read_replicas = milliseconds(kReapMilliseconds[rng.below(kReapMilliseconds.size())]);
+  if (excluded("membership changes of a recovering node")) swarm.weight_of(Fault::recover) = 0;
+}
+
 }  // namespace
 
 Feature lifecycle_feature() {
   Feature feature{.name = "lifecycle"};
+  feature.adapt = [](const Rng& rng, Swarm& swarm) { draw_life(rng.derive("life cycle"), swarm); };
+  feature.extend = [](const Rng& rng, Swarm& swarm) {
+    draw_versions(rng.derive("versions"), swarm);
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) {
     settings.flag("bootstrap_expect", s.expect);
     settings.number("discovery", s.discovery.mode, 0, 2);

@@ -4,6 +4,7 @@
 #include "sim/features/loads/imports.h"
 #include "sim/features/loads/last_load.h"
 #include "sim/features/loads/loader.h"
+#include "sim/machine/util/draws.h"
 #include "sim/world/settings.h"
 #include "sim/world/world.h"
 
@@ -12,6 +13,15 @@ namespace lockstep::sim {
 Feature loads_feature() {
   Feature feature{.name = "loads"};
   feature.is_subject = [](const Swarm& swarm) { return swarm.loads || swarm.admin.imports; };
+  feature.draw = [](const Rng& rng, Swarm& swarm) {
+    Rng loads = rng.derive("loads");
+    swarm.loads = loads.chance(1, 4);
+    swarm.staged_piece_bytes = one_of<std::size_t>(loads, {3'000, 10'000, 40'000});
+  };
+  feature.adapt = [](const Rng& rng, Swarm& swarm) {
+    // The recovery drill needs the workload's tables, which an import replaces.
+    swarm.admin.imports = !swarm.backups && rng.derive("imports").chance(1, 8);
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) {
     settings.flag("final_imports", s.admin.imports);
     settings.number("restore_chunk_bytes", s.staged_piece_bytes, 1'000, kSettingMax);

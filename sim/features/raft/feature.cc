@@ -2,6 +2,7 @@
 #include <variant>
 #include "sim/features/features.h"
 #include "sim/features/raft/conduct_oracle.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/settings.h"
 #include "sim/world/world.h"
 
@@ -45,6 +46,11 @@ void watch_conduct(World& world) {
 
 Feature raft_feature() {
   Feature feature{.name = "raft"};
+  feature.draw = [](const Rng& rng, Swarm& swarm) {
+    const bool jumps = rng.derive("terms").chance(1, 4);
+    if (jumps || !excluded("randomized first terms in every run"))
+      swarm.node.raft.first_term_jump_max = 1U << 16U;
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) {
     settings.time("election/election_timeout", s.node.raft.election_timeout, milliseconds(10));
     settings.time("election/heartbeat", s.node.raft.heartbeat_interval, milliseconds(1));

@@ -1,19 +1,96 @@
 // The execution of SQL, which must give the results of plain SQLite.
+#include <algorithm>
 #include "sim/features/features.h"
 #include "sim/features/sql/generated_programs.h"
 #include "sim/features/sql/repeating_client.h"
 #include "sim/features/sql/replay.h"
 #include "sim/features/sql/response_check.h"
+#include "sim/machine/util/draws.h"
+#include "sim/world/life/transaction_settings.h"
 #include "sim/world/settings.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Small limits make spills and runs of entries common. A slow write lasts for a few pauses, which
+// may be longer than a batch, the write time limit or a client's patience.
+void draw_executor(Rng rng, Swarm& swarm) {
+  sql::DatabaseOptions& database = swarm.node.database;
+  database.overlay_pages = one_of<std::size_t>(rng, {1, 3, 2'048});
+  database.entry_bytes = one_of<std::size_t>(rng, {100, 3'000, 512U << 10U, 512U << 10U});
+  database.entry_pages = one_of<std::size_t>(rng, {1, 3, 1'024, 1'024});
+  swarm.slow_writes_per_100 = one_of(rng, {0U, 20U, 80U});
+  swarm.lanes.statement_pause_max = one_of(rng, {1, 20, 150}) * milliseconds(1);
+}
+
+void draw_sql_acts(const Rng& rng, Swarm& swarm) {
+  Rng evolution = rng.derive("evolution");
+  if (evolution.chance(1, 3)) swarm.weight_of(Act::evolve) = 40;
+  swarm.reopens = evolution.chance(1, 4);
+  // Rarely, and not for long: each change of the schema has SQLite parse all of it again,
+  // everywhere.
+  if (rng.derive("any request").chance(1, 30)) {
+    swarm.safety = std::min<Duration>(swarm.safety, seconds(12));
+    swarm.weight_of(Act::any) = 20;
+    limit_generated_sql(swarm);
+  }
+  if (rng.derive("orders").chance(1, 12)) swarm.weight_of(Act::order) = 60;
+  swarm.node.database.foreign_keys =
+      rng.derive("foreign keys").chance(1, 2) && (swarm.draws(Act::order) || swarm.draws(Act::any));
+}
+
+// A slow client needs jobs that pause, and a response in many pieces.
+void draw_scarcity(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 10) || !swarm.any_fault()) return;
+  const auto step = one_of<std::uint64_t>(rng, {1, 50, 5'000});
+  swarm.scarcity = {.step_bytes = step,
+                    .light_bytes = one_of<std::uint64_t>(rng, {step, 1U << 20U, 1U << 20U})};
+  swarm.lanes.pauses_per_1k = std::max(swarm.lanes.pauses_per_1k, 1U);
+  swarm.node.database.part_bytes = swarm.node.database.whole_bytes = 1;
+  swarm.answer_piece_bytes = 1;
+  swarm.think_max = std::min<Duration>(swarm.think_max, milliseconds(100));
+}
+
+// The limit includes the time to replicate a run, and must let the set-up through.
+void draw_write_timeout(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 2) || swarm.ballast_bytes > 0 || swarm.long_write_bytes > 0) return;
+  const sql::DatabaseOptions& database = swarm.node.database;
+  const bool is_slow = database.entry_pages < 1'024 || database.entry_bytes < (512U << 10U) ||
+                       swarm.lanes.pauses_per_1k > 0;
+  swarm.node.write_timeout = milliseconds(is_slow ? 1'500 : one_of(rng, {100, 400}));
+}
+
+void draw_generated_programs(Rng rng, Swarm& swarm) {
+  // The first two run ANALYZE, after which the order of a statement's rows may differ from
+  // SQLite's.
+  const bool has_other_sql = swarm.draws(Act::any) || swarm.draws(Act::evolve) ||
+                             swarm.hrana_clients || swarm.changes.enabled || swarm.expires_keys;
+  if (has_other_sql || !rng.chance(3, 5)) return;
+  swarm.generated_programs = true;
+  swarm.clients = std::min<std::size_t>(swarm.clients, 3);
+  swarm.node.database.foreign_keys = rng.chance(1, 2);
+  draw_stream_settings(rng, swarm);
+}
+
+}  // namespace
 
 Feature sql_feature() {
   Feature feature{.name = "sql"};
   feature.is_subject = [](const Swarm& swarm) {
     return swarm.generated_programs || swarm.draws(Act::any) || swarm.draws(Act::order) ||
            swarm.draws(Act::evolve);
+  };
+  feature.draw = [](const Rng& rng, Swarm& swarm) {
+    draw_executor(rng.derive("executor"), swarm);
+    draw_sql_acts(rng, swarm);
+    draw_scarcity(rng.derive("scarcity"), swarm);
+  };
+  feature.adapt = [](const Rng& rng, Swarm& swarm) {
+    draw_write_timeout(rng.derive("write timeout"), swarm);
+  };
+  feature.extend = [](const Rng& rng, Swarm& swarm) {
+    draw_generated_programs(rng.derive("generated programs in use"), swarm);
   };
   feature.declare = [](PlanSettings& settings, Swarm& s) {
     settings.time("write_timeout", s.node.write_timeout, milliseconds(1));

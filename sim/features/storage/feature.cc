@@ -1,15 +1,41 @@
 // The Raft log, the database files, snapshots and repairs.
+#include <algorithm>
 #include "sim/clients/final/finale.h"
 #include "sim/features/features.h"
 #include "sim/features/storage/idle_check.h"
 #include "sim/features/storage/storage_watch.h"
+#include "sim/machine/util/draws.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/settings.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+namespace {
+
+// Three chunks of page sums (sql/checksum/sums_chunk.h), of which the middle one rests while the
+// others change.
+void draw_ballast(Rng rng, Swarm& swarm) {
+  if (!rng.chance(1, 80) || swarm.draws(Act::any)) return;
+  swarm.ballast_bytes = 4'300'000;
+  if (!excluded("large databases with per-page faults")) return;
+  swarm.safety = std::min<Duration>(swarm.safety, seconds(15));
+  swarm.loads = swarm.reopens = swarm.tries_power_losses = false;
+  swarm.lanes.pauses_per_1k = 0;
+  swarm.node.image_piece_bytes = 256U << 10U;
+  swarm.node.database.entry_bytes = 512U << 10U;
+  swarm.node.database.entry_pages = 256;
+}
+
+}  // namespace
 
 Feature storage_feature() {
   Feature feature{.name = "storage"};
+  feature.draw = [](const Rng& rng, Swarm& swarm) {
+    swarm.tries_power_losses = rng.derive("power losses of copies").chance(1, 25);
+    if (Rng scrub = rng.derive("scrub"); scrub.chance(1, 3))
+      swarm.node.scrub_interval = draw_between(scrub, seconds(10), seconds(40));
+    draw_ballast(rng.derive("ballast"), swarm);
+  };
   feature.declare = [](PlanSettings& settings, Swarm& s) {
     settings.flag("check_reopening", s.reopens);
     settings.flag("check_power_loss", s.tries_power_losses);

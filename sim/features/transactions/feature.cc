@@ -1,8 +1,11 @@
 // Interactive transactions over Hrana.
+#include <algorithm>
 #include "sim/features/features.h"
 #include "sim/features/transactions/hrana_clients.h"
 #include "sim/features/transactions/program_workload.h"
 #include "sim/features/transactions/slow_forwards.h"
+#include "sim/machine/util/draws.h"
+#include "sim/world/life/transaction_settings.h"
 #include "sim/world/settings.h"
 #include "sim/world/world.h"
 
@@ -17,12 +20,28 @@ bool has_slow_forwards(std::uint64_t seed, const Swarm& swarm) {
          Rng(seed).derive("slow forwards").chance(swarm.hrana_clients ? 3 : 2, 4);
 }
 
+void draw_interactive(Rng rng, Swarm& swarm) {
+  // Generated SQL reads the whole schema, and its oracle does not follow the Hrana clients.
+  swarm.hrana_clients = rng.chance(1, 3) && !swarm.draws(Act::any);
+  if (swarm.hrana_clients) swarm.clients = std::min<std::size_t>(swarm.clients, 3);
+  if (rng.chance(1, 12)) {
+    swarm.weight_of(Act::interactive_lists) = one_of(rng, {40U, 150U});
+    swarm.weight_of(Act::interactive_bank) = one_of(rng, {10U, 60U});
+  } else if (!swarm.hrana_clients) {
+    return;
+  }
+  draw_stream_settings(rng, swarm);
+}
+
 }  // namespace
 
 Feature transactions_feature() {
   Feature feature{.name = "transactions"};
   feature.is_subject = [](const Swarm& swarm) {
     return swarm.hrana_clients || swarm.draws(Act::interactive_lists) || swarm.applications > 0;
+  };
+  feature.adapt = [](const Rng& rng, Swarm& swarm) {
+    draw_interactive(rng.derive("interactive transactions"), swarm);
   };
   feature.declare = [](PlanSettings& settings, Swarm& s) {
     settings.weight("interactive_transaction_tables", s.weight_of(Act::interactive_lists));

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "node/common/settings.h"
+#include "sim/machine/util/draws.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -66,6 +67,25 @@ bool are_stream_foreign_keys_settled(const World& world) {
   if (!has_stream_foreign_keys(world.swarm())) return true;
   const std::optional<node::ClusterSettings> settings = committed_settings(world);
   return settings && settings->stream_foreign_keys;
+}
+
+void draw_stream_settings(Rng& rng, Swarm& swarm) {
+  node::StreamOptions& streams = swarm.node.streams;
+  streams.idle_timeout = one_of(rng, {60, 200, 600}) * milliseconds(1);
+  streams.total_timeout = one_of(rng, {150, 300'000, 300'000}) * milliseconds(1);
+  streams.read_idle_timeout = one_of(rng, {100, 2'000}) * milliseconds(1);
+  streams.stream_idle_timeout = one_of(rng, {500, 3'000}) * milliseconds(1);
+  streams.streams_max = one_of<std::size_t>(rng, {4, 10'000, 10'000});
+  streams.snapshots_max = one_of<std::size_t>(rng, {2, 256, 256});
+  streams.connections_max = one_of<std::size_t>(rng, {1, 64});
+  streams.recorded_bytes_max = one_of<std::size_t>(rng, {100, 1U << 20U, 1U << 20U});
+  Rng modes = rng.derive("modes");
+  swarm.concurrent_transactions = modes.chance(1, 2);
+  const bool knows_settings = swarm.hrana_clients || swarm.generated_programs;
+  swarm.switches_transaction_mode = knows_settings && modes.chance(1, 5);
+  swarm.stream_foreign_keys = knows_settings && modes.chance(1, 3);
+  // The smallest limit lets no transaction be suspended, and this one only the short ones.
+  if (streams.recorded_bytes_max == 100 && modes.chance(2, 3)) streams.recorded_bytes_max = 1'000;
 }
 
 }  // namespace lockstep::sim

@@ -22,4 +22,7 @@ void switch_transaction_mode_soon(World& world, Rng& rng);
 // Whether the leader has committed the value of has_stream_foreign_keys().
 [[nodiscard]] bool are_stream_foreign_keys_settled(const World& world);
 
+// Draws these settings and the limits of streams, for a swarm that has a Hrana workload.
+void draw_stream_settings(Rng& rng, Swarm& swarm);
+
 }  // namespace lockstep::sim
