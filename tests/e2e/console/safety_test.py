@@ -92,9 +92,10 @@ class Safety(PageTest):
         shutil.copytree(kept, targets, dirs_exist_ok=True)
         self.wait(f"!{WARNINGS} && !document.querySelector('header a.badge')")
         self.nodes.kill(1, 2)
-        self.see("The leader's status is unknown")
+        self.see("No voter can be replaced without a majority")
         for name in "Last backup", "Archive", "Restorable", "Webhook", "Writer":
             self.tile(name, "Unknown")
+        self.assertEqual(self.js("document.querySelector('.warnings').children.length"), 1)
         self.pictures("leaderless")
 
     def test_an_unreachable_voter_is_a_warning_in_every_view(self):
@@ -103,7 +104,7 @@ class Safety(PageTest):
         self.nodes.kill(3)
         self.wait("/^\\d warnings?$/.test(document.querySelector('header a.bad')?.innerText)")
         self.go("cluster")
-        self.see("Voter 3 is unreachable from this node. If one more voter fails, all writes stop.")
+        self.see("Voter 3 is unreachable from node 1. If one more voter fails, all writes stop.")
         self.nodes.start(3)
         self.wait(f"!{WARNINGS}")
 
@@ -113,6 +114,16 @@ class Safety(PageTest):
         self.assertEqual([each["tone"] for each in found], ["warn", "warn"])
         self.assertIn("can lose 1 more voter.", found[0]["text"])
         self.assertIn("Read replica f is unreachable", found[1]["text"])
+
+    def test_a_move_that_the_preferred_leaders_would_undo_gets_a_warning(self):
+        self.start()
+        leader = self.nodes.leader()
+        self.nodes[leader].call("/settings", {"preferred_leaders": [str(leader)]})
+        self.open("cluster")
+        self.wait(f"/Preferred leaders\\s+{leader}/i.test(document.body.innerText)")
+        self.click("Make leader")
+        self.see(f"The cluster prefers node {leader}, and moves leadership back")
+        self.picture("preferred")
 
     def test_the_charts_count_the_requests_of_hrana_clients(self):
         self.start(size=1)
@@ -182,10 +193,14 @@ class Safety(PageTest):
         expect("Archive", "bad", "2 min behind", "too slow",
                archive={"active": True, "lag": "2m0.5s"})
         expect("Archive", "good", "900 ms behind", archive={"active": True, "lag": "900ms"})
-        expect("Restorable", "bad", "None known", "no complete base", archive={"error": "refused"})
+        expect("Restorable", "bad", "None known", archive={"error": "refused"})
         archive = {"restorable_from": LAST_MONTH, "restorable_until": NOW, "gaps": 1}
         expect("Restorable", "warn", "28 days", "1 gap", archive=archive | {"retention": "720h"})
         expect("Restorable", "good", "28 days", archive=archive | {"retention": "72h"})
+        expect("Restorable", "bad", "Key missing",
+               archive=archive | {"encryption": {"missing_keys": ["ab"]}})
+        expect("Archive", "warn", "Up to date", "file of node 2 lacks",
+               archive={"active": True, "lag": "0s", "warning": "the file of this node lacks it"})
         expect("Webhook", "bad", "1 h 0 min behind", "too slow",
                cdc={"sink": "http://a", "lag": "1h0m0s"})
         for tone, mib in ("warn", 500), ("bad", 100):

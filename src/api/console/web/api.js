@@ -1,4 +1,5 @@
 // Requests to the node that served the page, and what its user is permitted to do.
+import {oneLine} from './format.js';
 import {parseJson} from './json.js';
 import {effectOf} from './sql.js';
 
@@ -26,6 +27,8 @@ export const session = {
   /** @type {Partial<Record<Permission, boolean>>} */
   permissions: {},
 };
+/** The ID of the node that served the page. Behind a load balancer, the address does not tell it. */
+export const ownId = () => oneLine(session.node_id);
 /** Dispatches "refused" for each 401, after which the permissions may be out of date. */
 export const sessionEvents = new EventTarget();
 
@@ -124,7 +127,8 @@ export async function* piecesOf(response) {
  * @returns {Promise<Results>}
  */
 export async function runSql(endpoint, statements, parameters = {}, signal) {
-  const headers = new Headers({'Content-Type': 'application/json'});
+  // A write gets a commit of its own, so that it can be undone without the writes of others.
+  const headers = new Headers({'Content-Type': 'application/json', 'X-Lockstep-Options': 'own-commit'});
   // A browser repeats a POST by itself if a reused connection breaks. The key makes that harmless.
   // Reads get no key, because a request with a key goes through the log whatever its read level.
   if (endpoint !== 'query' && statements.some(statement => effectOf(statement) === 'write')) {

@@ -1,5 +1,5 @@
 // The Backup view. A backup streams to a file and is never held in the page's memory.
-import {may, messageOf, piecesOf, request, urlOf} from './api.js';
+import {may, messageOf, ownId, piecesOf, request, urlOf} from './api.js';
 import {button, card, checkbox, div, download, h, label, notice, select} from './dom.js';
 import {size, timestamp} from './format.js';
 import {restoreForm} from './restore.js';
@@ -72,7 +72,7 @@ function backupForm() {
   refreshControls();
   return div('stack', h('p', {class: 'muted'}, 'Saves a consistent copy of the database while writes continue.'),
     label('Format', format), tablesField, vacuumField, label(compress, 'Compress with gzip'),
-    label(local, "Use this node's copy, without asking the leader"),
+    label(local, `Use the copy on node ${ownId()}, without asking the leader`),
     div('row', button('Back up', start, 'primary')), transfer.element);
 }
 

@@ -1,5 +1,5 @@
 // The Cluster view: warnings, the state of backups and disks, the members with their lag, and live charts.
-import {getJson, may, messageOf, poll, request, session, urlOf} from './api.js';
+import {getJson, may, messageOf, ownId, poll, request, session, urlOf} from './api.js';
 import {createChart} from './chart.js';
 import {ask, badge, button, card, div, fill, h, notice, span, table, update, updateEach, updateRows} from './dom.js';
 import {count, duration, oneLine, rounded, size} from './format.js';
@@ -9,12 +9,28 @@ import {createTransactionsCard} from './transactions.js';
 
 /** @typedef {{id: string, match_index?: number, lag?: number, last_contact_ms?: number}} Progress */
 
+/** @returns {string[]} */
+const preferredLeaders = () => (monitor.status.store.settings || {}).preferred_leaders || [];
+
+/**
+ * Returns a warning if the preferred leaders would undo a transfer to this node, or else "".
+ * @param {string} id
+ */
+function preferenceAgainst(id) {
+  const all = preferredLeaders();
+  const better = all.includes(id) ? all.slice(0, all.indexOf(id)) : all;
+  if (better.length === 0) return '';
+  return ` The cluster prefers node ${better.map(each => oneLine(each)).join(', then ')}, and moves leadership ` +
+    'back after 30 seconds or more. For a lasting move, change the setting preferred_leaders.';
+}
+
 function facts() {
   const {store, node} = monitor.status;
   const voters = monitor.members.filter(member => member.voter);
   const reachable = voters.filter(member => member.reachable);
   return Object.entries({
     Leader: oneLine(store.leader.node_id) || 'none',
+    ...preferredLeaders().length > 0 && {'Preferred leaders': oneLine(preferredLeaders().join(', '))},
     'Voters reachable': voters.length > 0 ? `${reachable.length} of ${voters.length}` : '–',
     'Commit index': count(store.raft.commit_index),
     Database: size(store.sqlite3.db_size),
@@ -41,10 +57,10 @@ export function clusterView() {
   /** @param {number} value */
   const perSecond = value => `${rounded(Math.round(value * 10) / 10)}/s`;
   const charts = [
-    createChart('Requests to this node', [{key: 'reads', name: 'query', tone: 'good'},
+    createChart(`Requests to node ${ownId()}`, [{key: 'reads', name: 'query', tone: 'good'},
       {key: 'writes', name: 'execute, request', tone: 'second'},
       {key: 'pipelines', name: 'Hrana', tone: 'warn'}], perSecond, 5),
-    createChart('Latency on this node', [{key: 'p50', name: 'p50', tone: 'good'},
+    createChart(`Latency on node ${ownId()}`, [{key: 'p50', name: 'p50', tone: 'good'},
       {key: 'p99', name: 'p99', tone: 'warn'}], duration, 0.001),
     createChart('Commits in the cluster', [{key: 'commits', name: 'log entries', tone: 'second'}], perSecond, 5),
   ];
@@ -54,7 +70,7 @@ export function clusterView() {
   /** @param {string} id */
   async function transferLeadership(id) {
     const question = `Make node ${oneLine(id)} the leader?`;
-    if (!await ask(question, 'Writes pause briefly during the transfer.', 'Transfer')) return;
+    if (!await ask(question, `Writes pause briefly during the transfer.${preferenceAgainst(id)}`, 'Transfer')) return;
     fill(failure);
     await request(urlOf('leader', {wait: true}),
       {method: 'POST', headers: {'Content-Type': 'application/json'}, body: JSON.stringify({id})},
@@ -69,7 +85,7 @@ export function clusterView() {
     const {lag, last_contact_ms: silence} = progress.find(each => each.id === id) || {id};
     const free = freeDiskSpace(monitor.status, monitor.leader).get(id);
     return [
-      span('', h('strong', {}, oneLine(id)), id === session.node_id && span('muted', ' (this node)')),
+      span('', h('strong', {}, oneLine(id)), id === session.node_id && span('muted', ' (serves this page)')),
       leads ? badge('good', 'Leader') : badge('plain', voter ? 'Follower' : 'Read replica'),
       reachable ? span('dot good', 'Reachable') : span('dot bad', 'Unreachable'),
       lag === undefined ? '–' : `${count(lag)} ${lag === 1 ? 'entry' : 'entries'}`,

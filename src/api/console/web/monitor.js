@@ -1,8 +1,8 @@
 // Watches the node that served the page, whichever view is open: its status, whether it responds,
 // and the samples for the charts. Through that node it also watches the leader.
-import {RequestError, getJson, getText, may, messageOf, poll, urlOf} from './api.js';
+import {RequestError, getJson, getText, may, messageOf, ownId, poll, urlOf} from './api.js';
 import {parseMetrics, sampleBetween} from './metrics.js';
-import {judgeMembers, judgeSafety} from './safety.js';
+import {judgeMembers, judgeSafety, naming, spareVoters} from './safety.js';
 import {judgeWriter} from './writer.js';
 
 /** @typedef {{id: string, api_addr?: string, version?: string, voter: boolean, reachable: boolean}} Member */
@@ -58,7 +58,7 @@ async function readNode() {
 async function readLeader() {
   try {
     const status = await getJson(urlOf('status', {leader: true, timeout: '2s'}));
-    if (!status.store.open) throw new Error('This node has not opened its data directory.');
+    if (!status.store.open) throw new Error(`Node ${ownId()} has not opened its data directory.`);
     monitor.statements = !may('query') ? null :
       await getJson(urlOf('statements', {timeout: '2s'})).then(reply => reply.statements, () => null);
     monitor.leader = status;
@@ -83,12 +83,15 @@ export function findings() {
 export function warnings() {
   if (!monitor.status) return [];
   const {out_of_service: refusal, waits_for: wait, settings} = monitor.status.store;
+  const members = monitor.responds ? monitor.members : [];
+  // The lack of a majority also explains why the node waits, and why no leader answers.
+  const lacksQuorum = members.length > 0 && spareVoters(members) < 0;
   const all = [
-    {tone: 'bad', text: refusal},
-    ...judgeMembers(monitor.responds ? monitor.members : []),
-    {tone: 'warn', text: !refusal && wait && `This node is waiting for ${wait}.`},
-    {tone: 'warn', text: settings && settings.differs},
-    {tone: 'warn', text: monitor.responds && monitor.leaderError &&
+    {tone: 'bad', text: refusal && naming(ownId(), refusal)},
+    ...judgeMembers(members, ownId()),
+    {tone: 'warn', text: !refusal && !lacksQuorum && wait && `Node ${ownId()} is waiting for ${wait}.`},
+    {tone: 'warn', text: settings && settings.differs && naming(ownId(), settings.differs)},
+    {tone: 'warn', text: monitor.responds && !lacksQuorum && monitor.leaderError &&
       `The leader's status is unknown, so a failing backup would not show here: ${monitor.leaderError}`},
     ...findings().flatMap(finding => finding.warnings.map(text => ({tone: finding.tone, text}))),
   ];

@@ -1,5 +1,5 @@
 // The Running view: the statements that run or wait on the leader and on this node.
-import {RequestError, getJson, may, messageOf, poll, request, urlOf} from './api.js';
+import {RequestError, getJson, may, messageOf, ownId, poll, request, urlOf} from './api.js';
 import {ask, badge, button, div, fill, h, notice, span, table, update, updateRows} from './dom.js';
 import {duration, oneLine, visible} from './format.js';
 
@@ -44,7 +44,7 @@ export function runningView() {
           ]);
         }
       } catch (error) {
-        failure = `The statements of ${isLocal ? 'this node' : 'the leader'} are unknown: ${messageOf(error)}`;
+        failure = `The statements of ${isLocal ? `node ${ownId()}` : 'the leader'} are unknown: ${messageOf(error)}`;
       }
     }
     update(trouble, failure && notice('warn', failure));
@@ -56,7 +56,7 @@ export function runningView() {
   list.hidden = empty.hidden = true;
   return {
     element: div('stack',
-      span('muted', 'Writes, and reads slower than 10 ms, on the leader and on this node.',
+      span('muted', `Writes, and reads slower than 10 ms, on the leader and on node ${ownId()}.`,
         !may('leader-ops') && ' Cancelling one needs the permission "leader-ops".'),
       trouble, outcome, div('card', list, empty)),
     show(signal) {

@@ -35,6 +35,14 @@ function verdict(value, details, {bad = [], warn = []} = {}) {
 const neutral = (value, detail) => ({value, tone: 'plain', details: [detail], warnings: []});
 /** @param {string} message */
 const sentence = message => oneLine(message, 600).replace(/\.?$/, '.');
+/**
+ * Puts a node's name into a message in which it speaks of itself.
+ * @param {string} id @param {string} message
+ */
+export const naming = (id, message) =>
+  message.replace(/\b[Tt]his node\b/g, found => `${found[0] === 'T' ? 'Node' : 'node'} ${oneLine(id)}`);
+/** @param {any} service @returns {string[]} */
+const missingKeys = service => service && service.encryption && service.encryption.missing_keys || [];
 /** @param {number} lag */
 const behind = lag => lag > 0 ? `${duration(lag)} behind` : 'Up to date';
 
@@ -77,8 +85,11 @@ function judgeArchive(archive) {
   return {...result, details: [...result.details, oneLine(archive.target || '')]};
 }
 
-/** @param {any} archive @param {number} now */
+/** @param {any} archive @param {number} now @returns {Verdict} */
 function judgeRange(archive, now) {
+  // The archive's own warning says what to do.
+  const missing = oneLine(missingKeys(archive).join(', '));
+  if (missing) return {...verdict('Key missing', [`Needs the key ${missing}`]), tone: 'bad'};
   const [from, until] = [archive.restorable_from, archive.restorable_until].map(Date.parse);
   // The range has no gap, so once it is as long as the retention period, all gaps have expired.
   const gaps = archive.gaps > 0 && !(now - from > 1000 * parseDuration(archive.retention)) &&
@@ -94,8 +105,7 @@ function judgeRange(archive, now) {
   if (archive.last_base) return neutral('Unknown', 'Run "lockstep restore --list"');
   const isStuck = archive.error || parseDuration(archive.lag) > LAG_SECONDS_MAX;
   if (!isStuck) return neutral('Not yet', 'The leader has found no complete base yet');
-  return verdict('None known', ['The leader has found no complete base'],
-    {bad: ['The leader has found no complete base, so the archive may be unable to restore anything.']});
+  return {...verdict('None known', ['The leader has found no complete base']), tone: 'bad'};
 }
 
 /** @param {any} cdc */
@@ -143,22 +153,34 @@ function judgeDisks(own, leader) {
 }
 
 /**
+ * Returns how many more voters may fail. It is negative without a majority.
+ * @param {{voter: boolean, reachable: boolean}[]} members
+ */
+export function spareVoters(members) {
+  const voters = members.filter(member => member.voter);
+  return voters.filter(member => member.reachable).length - (Math.floor(voters.length / 2) + 1);
+}
+
+/**
  * Returns a warning for the voters that this node cannot reach, and one for such read replicas.
  * @param {{id: string, voter: boolean, reachable: boolean}[]} members
+ * @param {string} ownId
  * @returns {{tone: import('./dom.js').Tone, text: string}[]}
  */
-export function judgeMembers(members) {
-  const voters = members.filter(member => member.voter);
-  const lostVoters = voters.filter(member => !member.reachable);
+export function judgeMembers(members, ownId) {
+  const lostVoters = members.filter(member => member.voter && !member.reachable);
   const lostReplicas = members.filter(member => !member.voter && !member.reachable);
   /** @param {string} noun @param {{id: string}[]} lost */
   const unreachable = (noun, lost) => `${noun}${lost.length > 1 ? 's' : ''} ` +
-    `${lost.map(({id}) => oneLine(id)).join(', ')} ${lost.length > 1 ? 'are' : 'is'} unreachable from this node.`;
-  const spare = voters.length - lostVoters.length - (Math.floor(voters.length / 2) + 1);
+    `${lost.map(({id}) => oneLine(id)).join(', ')} ${lost.length > 1 ? 'are' : 'is'} unreachable from node ${ownId}.`;
+  const spare = spareVoters(members);
   const risk = spare < 0 ? 'The others are no majority, so they cannot commit writes.' :
     spare === 0 ? 'If one more voter fails, all writes stop.' :
       `The cluster can lose ${plural(spare, 'more voter')}.`;
-  const advice = `Restart or replace ${lostVoters.length > 1 ? 'them' : 'it'}.`;
+  const them = lostVoters.length > 1 ? 'them' : 'it';
+  const advice = spare >= 0 ? `Restart or replace ${them}.` :
+    `Restart ${them} with the same data, or repair the network. No voter can be replaced without a majority: ` +
+    'if the data is lost, follow "Recover from quorum loss" in the manual.';
   /** @type {ReturnType<typeof judgeMembers>} */
   const found = [];
   if (lostVoters.length > 0) {
@@ -177,6 +199,7 @@ const webhookOf = status => status.cdc && status.cdc.sink !== 'feed' && status.c
  * @returns {Finding[]}
  */
 export function judgeSafety(own, leader) {
+  const ownId = oneLine(own.store.node_id);
   const now = leader && Date.parse(leader.node.current_time);
   /**
    * @param {(status: any) => any} partOf Selects a service's part of a status, if it is configured.
@@ -184,11 +207,14 @@ export function judgeSafety(own, leader) {
    * @param {(part: any, now: number) => Verdict} judge
    */
   function service(partOf, flag, judge) {
-    if (leader && partOf(leader)) return judge(partOf(leader), now);
+    if (leader && partOf(leader)) {
+      const result = judge(partOf(leader), now);
+      return {...result, warnings: result.warnings.map(text => naming(leader.store.node_id, text))};
+    }
     if (!leader && partOf(own)) return neutral('Unknown', 'Only the leader knows');
-    if (!partOf(own)) return neutral('Not configured', leader ? `Needs ${flag}` : `This node has no ${flag}`);
+    if (!partOf(own)) return neutral('Not configured', leader ? `Needs ${flag}` : `Node ${ownId} has no ${flag}`);
     return verdict('Not running', [`The leader has no ${flag}`], {bad: [
-      `This node has ${flag}, but it has no effect while node ${oneLine(leader.store.node_id)} leads. ` +
+      `Node ${ownId} has ${flag}, but it has no effect while node ${oneLine(leader.store.node_id)} leads. ` +
       'Give all voters the same configuration.']});
   }
   return [

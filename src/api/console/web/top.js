@@ -1,5 +1,5 @@
 // The Top view: the statements that have cost the leader and this node the most.
-import {RequestError, getJson, may, messageOf, poll, request, urlOf} from './api.js';
+import {RequestError, getJson, may, messageOf, ownId, poll, request, urlOf} from './api.js';
 import {ask, button, div, fill, h, label, notice, select, span, table, update, updateRows} from './dom.js';
 import {age, count, duration, oneLine, plural, visible} from './format.js';
 
@@ -33,7 +33,7 @@ function cellsOf(statement) {
 
 /** @param {Page} page */
 function summaryOf(page) {
-  if (!page.enabled) return 'This node keeps no statistics, because it runs with -statement-stats=false.';
+  if (!page.enabled) return `Node ${oneLine(page.node_id)} keeps no statistics, because it has -statement-stats=false.`;
   const evicted = page.evicted > 0 ? `, and ${count(page.evicted)} evicted` : '';
   return `Counting since ${oneLine(page.since)}, for ${age(page.age_ms)}: ` +
     `${plural(page.tracked, 'statement')}${evicted}. The writer was held for ${duration(page.total.writer_ms / 1000)}.`;
@@ -45,7 +45,7 @@ function summaryOf(page) {
  * @param {() => string} sort
  */
 function createNodeCard(isLocal, sort) {
-  const name = isLocal ? 'this node' : 'the leader';
+  const name = isLocal ? `node ${ownId()}` : 'the leader';
   const title = h('h2');
   const summary = span('muted');
   const trouble = h('div', {role: 'alert'});
@@ -71,7 +71,7 @@ function createNodeCard(isLocal, sort) {
 
   /** @param {Page} page */
   function draw(page) {
-    update(title, `${isLocal ? 'Reads on this node' : 'Leader'}: node ${oneLine(page.node_id)}`);
+    update(title, `${isLocal ? 'Reads on' : 'Leader:'} node ${oneLine(page.node_id)}`);
     update(summary, summaryOf(page));
     update(trouble);
     updateRows(rows, new Map(page.statements.map(statement => [statement.id, cellsOf(statement)])));
@@ -82,7 +82,7 @@ function createNodeCard(isLocal, sort) {
   /** @param {unknown} error */
   function drawFailure(error) {
     const isOld = error instanceof RequestError && error.status === 404;
-    update(title, isLocal ? 'This node' : 'Leader');
+    update(title, isLocal ? `Node ${ownId()}` : 'Leader');
     update(summary);
     update(trouble, notice('warn',
       `The statistics of ${name} are unknown: ${isOld ? 'its version keeps none.' : messageOf(error)}`));
