@@ -38,9 +38,9 @@ target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVAT
 file(GLOB_RECURSE app_sources CONFIGURE_DEPENDS apptest/*.cc)
 foreach(file http/http_parser http/http_message auth/password_hash cdc/cdc_config cdc/webhook_client cli/import_source
              config/byte_size config/flag_kinds config/json_settings config/json_variables curl/curl_client
-             curl/curl_library disk/deferred_writes disk/file_claims disk/posix_disk disk/write_behind
+             curl/curl_library disk/deferred_writes disk/direct_read disk/file_claims disk/posix_disk disk/write_behind
              extensions/extension_files extensions/extension_loader
-             os/descriptors os/hardware os/small_file)
+             os/descriptors os/file_mapping os/hardware os/small_file)
   list(APPEND app_sources ${CMAKE_SOURCE_DIR}/src/host/${file}.cc)
 endforeach()
 add_library(lockstep_sim_app STATIC ${app_sources})

@@ -247,6 +247,23 @@ bool World::is_beyond_help(Machine& machine) const {
   return (lost_vote || lost_peers) && excluded("nodes that cannot repair themselves");
 }
 
+// rot() spares the last batch if its end mark is lost, so the operator can safely run the `dd`
+// command of the refusal. Returns false unless that names a block which is indeed unreadable.
+bool World::clear_unreadable_log_end(Machine& machine, const Error& refusal) {
+  constexpr std::string_view kCommand = "count=1 conv=notrunc seek=";
+  const std::size_t name_at = refusal.text.find("log-");
+  const std::size_t command_at = refusal.text.find(kCommand);
+  if (name_at == std::string::npos || command_at == std::string::npos) return false;
+  const std::string name = refusal.text.substr(name_at, storage::segment_name(1).size());
+  const std::uint64_t offset =
+      std::stoull(refusal.text.substr(command_at + kCommand.size())) * storage::kBlockBytes;
+  if (is_readable(machine.disk(), name, offset + storage::kBlockBytes)) return false;
+  std::string bytes = readable_bytes(machine.disk(), name);
+  bytes.replace(offset, storage::kBlockBytes, storage::kBlockBytes, '\0');
+  machine.disk().put(name, std::move(bytes));
+  return true;
+}
+
 // Whatever else goes wrong on a machine that has rotted is put down to that.
 void World::check_mending(const Machine& machine, std::string_view written) {
   auto& batches = lives_[machine.number()].batches;

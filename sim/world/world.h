@@ -111,6 +111,8 @@ class World final : public MachineHost {
     lives_[machine].rotten = lives_[machine].database_rotten = true;
     hash_oracle_->leave_out(machine);
   }
+  // The machine may refuse its next start, and then gets a new disk.
+  void expect_lost_log_end(std::size_t machine) { lives_[machine].lost_log_end = true; }
   // Until then frames arrive that are much like this cluster's own, but of another one.
   void let_strangers_talk(TimePoint until) {
     trace_.emit_fault_until(until, "foreign_messages", Trace::kCluster);
@@ -271,6 +273,7 @@ class World final : public MachineHost {
     bool is_member = false;      // its log has once named members, since its disk was new
     bool holds_members = false;  // and these are durable
     bool lost = false;
+    bool lost_log_end = false;
     bool rotten = false;           // a bit was flipped: refusing to start is right
     bool database_rotten = false;  // and it was not one of the log or the vote
     bool told_to_join = false;     // it was removed, and must join like any other
@@ -304,6 +307,7 @@ class World final : public MachineHost {
   void watch_frame(std::size_t from, std::string_view bytes);
   void check_fallen(const raft::Core& core);
   bool is_beyond_help(Machine& machine) const;
+  bool clear_unreadable_log_end(Machine& machine, const Error& refusal);
   void check_mending(const Machine& machine, std::string_view written);
   void note_damage(std::size_t machine);
   void restart_removed();

@@ -13,6 +13,11 @@ namespace {
 // A node accepts passwords of up to 511 bytes.
 constexpr std::size_t kPasswordFileBytesMax = 4096;
 
+std::string_view without_byte_order_mark(std::string_view text) {
+  constexpr std::string_view kMark = "\xef\xbb\xbf";
+  return text.substr(text.starts_with(kMark) ? kMark.size() : 0);
+}
+
 Result<std::string> read_password_file(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   std::string text(kPasswordFileBytesMax, '\0');
@@ -20,7 +25,10 @@ Result<std::string> read_password_file(const std::string& path) {
   if (!file.is_open() || file.bad())
     return fail(Errc::invalid, std::string("cannot read --password-file: ") + std::strerror(errno));
   text.resize(static_cast<std::size_t>(file.gcount()));
-  text = text.substr(0, text.find_first_of("\r\n"));
+  text = without_byte_order_mark(text.substr(0, text.find_first_of("\r\n")));
+  if (text.contains('\0') || text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff"))
+    return fail(Errc::invalid, "--password-file is encoded as UTF-16; save it as UTF-8");
+
   if (text.empty()) return fail(Errc::invalid, "the first line of --password-file is empty");
   return text;
 }
@@ -29,7 +37,11 @@ Result<std::string> find_password(const std::string& file) {
   if (!file.empty()) return read_password_file(file);
   const char* password = std::getenv("LOCKSTEP_PASSWORD");
   if (password == nullptr && ::isatty(STDIN_FILENO) == 1) password = ::getpass("Password: ");
-  if (password != nullptr) return password;
+  if (password != nullptr) {
+    // A variable that was set from a file may have that file's line ending.
+    const std::string_view text = without_byte_order_mark(password);
+    return std::string(text.substr(0, text.find_last_not_of("\r\n") + 1));
+  }
   return fail(Errc::invalid,
               "--user must be USER:PASSWORD, unless LOCKSTEP_PASSWORD or --password-file has the "
               "password");

@@ -43,8 +43,10 @@ Status open_log(env::Disk& disk, const NodeOptions& options, const storage::Dura
                 OwnLog own, Storage& storage) {
   auto vote = storage::VoteFile::open(disk, options.self);
   if (!vote) return std::unexpected(about("vote file", std::move(vote).error()));
-  if (own.has_forgotten)
+  if (own.has_forgotten) {
     TRY((*vote)->store_forgot_in(newest_membership(own.replayed.recovered).cluster));
+    TRY(storage::remove_commit_mark(disk));
+  }
   storage::LogOptions log_options = options.log;
   log_options.durable = storage::covered_by(durable);
   auto log = storage::RaftLog::open(disk, log_options, std::move(own.replayed));

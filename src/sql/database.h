@@ -62,6 +62,8 @@ struct DatabaseOptions {
   int float_digits = 15;  // See sql/exec/float_text.h. Only an import changes it.
   // A transaction keeps this many changed pages in memory, and the rest in a temporary file.
   std::size_t overlay_pages = 2048;
+  // It is refused if keeping track of its changed pages would take more memory than this.
+  std::uint64_t write_memory_bytes = UINT64_MAX;
   // A transaction becomes a run of entries beyond this many bytes of diffs, or changed pages.
   std::size_t entry_bytes = 512u << 10;
   std::size_t entry_pages = 1024;

@@ -7,7 +7,8 @@
 namespace lockstep::sql {
 
 inline constexpr std::uint64_t kLargeChangeBytes = 1U << 20U;  // Of changed pages.
-inline constexpr std::uint64_t kLargeChangeRows = 1000;
+inline constexpr std::uint64_t kLargeChangeRows =
+    1000;  // Inserted into one table, or lost from it.
 // Below these numbers of rows, changing all or most of a table is ordinary.
 inline constexpr std::uint64_t kAllRowsMin = 3;
 inline constexpr std::uint64_t kMostRowsMin = 10;

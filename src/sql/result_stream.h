@@ -6,6 +6,8 @@
 
 namespace lockstep::sql {
 
+struct StatementOutcome;
+
 class ResultStream {
  public:
   virtual ~ResultStream() = default;
@@ -19,6 +21,12 @@ class ResultStream {
   // The reader's lane. Bytes of what it has made of all that it keeps, which may be many times
   // those that it took.
   [[nodiscard]] virtual std::uint64_t kept_bytes() const { return 0; }
+  // If not, the reader holds the whole result, and never calls take().
+  [[nodiscard]] virtual bool takes_parts() const { return true; }
+  // The reader's worker offers what a finished query, or a statement of a stream, has not passed to
+  // take(). The stream may render rows and remove them, which spares the event loop that work.
+  virtual void offer_rest(CommandResult& /*rest*/) {}
+  virtual void offer_outcome(StatementOutcome& /*outcome*/) {}
   // Any lane, any turn. Nobody wants more, from now on.
   virtual void end() = 0;
 };

@@ -198,6 +198,7 @@ struct StreamProgress {
   // Of all statements of the job, including the repeated ones.
   std::uint64_t cost = 0;
   Repeatable repeatable = Repeatable::freely;
+  bool reads_clock = false;
   // The statement of the transaction's record that had another outcome, or with `is_overtaken` the
   // one that inserted into a table which was then overtaken and scanned.
   std::optional<std::size_t> conflict = {};

@@ -6,25 +6,33 @@
 #include "storage/log/raft_log_state.h"
 
 namespace lockstep::storage {
+namespace {
 
-Status check_batch(env::Disk& disk, const BatchPlace& place) {
-  const std::string name = segment_name(place.sequence);
-  const auto damaged = [&] {
-    return fail(Errc::corrupt, name + ": offset " + std::to_string(place.offset) + ", batch " +
-                                   std::to_string(place.header.number) +
-                                   ": damaged since it was written");
-  };
-  auto file = disk.open(name, env::OpenMode::existing);
-  if (!file && file.error().code == Errc::not_found) return damaged();
-  if (!file) return std::unexpected(std::move(file).error());
+Status damaged_batch(const BatchPlace& place) {
+  return fail(Errc::corrupt, segment_name(place.sequence) + ": offset " +
+                                 std::to_string(place.offset) + ", batch " +
+                                 std::to_string(place.header.number) +
+                                 ": damaged since it was written");
+}
+
+Status check_in_file(env::File& file, const BatchPlace& place) {
   std::string bytes(kBatchHeaderBytes + place.header.body_bytes, '\0');
-  const auto got = (*file)->read_afresh(place.offset, bytes);
+  const auto got = file.read_afresh(place.offset, bytes);
   if (!got && got.error().code != Errc::corrupt) return std::unexpected(got.error());
-  if (!got || *got < bytes.size()) return damaged();
+  if (!got || *got < bytes.size()) return damaged_batch(place);
   const auto header = decode_batch_header(bytes);
   if (!header || header->checksum != place.header.checksum || !body_is_intact(*header, bytes))
-    return damaged();
+    return damaged_batch(place);
   return {};
+}
+
+}  // namespace
+
+Status check_batch(env::Disk& disk, const BatchPlace& place) {
+  auto file = disk.open(segment_name(place.sequence), env::OpenMode::existing);
+  if (!file && file.error().code == Errc::not_found) return damaged_batch(place);
+  if (!file) return std::unexpected(std::move(file).error());
+  return check_in_file(**file, place);
 }
 
 std::vector<BatchPlace> RaftLog::places(LogIndex from, std::uint64_t bytes_min) const {
@@ -50,9 +58,9 @@ Result<std::optional<LogIndex>> RaftLog::recheck(const BatchPlace& place) const 
   if (place.first <= map.base().index || place.first > map.last().index) return std::nullopt;
   const std::size_t at = map.batch_of(place.first);
   if (map.batch(at).header.checksum != place.header.checksum) return std::nullopt;
-  const auto bytes = state_->read_batch(map.batch(at));
-  if (!bytes && bytes.error().code != Errc::corrupt) return std::unexpected(bytes.error());
-  return bytes ? std::nullopt : std::optional(map.batch_end(at).prev());
+  const Status intact = check_in_file(*state_->segment_of(map.batch(at)).file, map.batch(at));
+  if (!intact && intact.error().code != Errc::corrupt) return std::unexpected(intact.error());
+  return intact ? std::nullopt : std::optional(map.batch_end(at).prev());
 }
 
 }  // namespace lockstep::storage

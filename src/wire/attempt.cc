@@ -27,6 +27,18 @@ std::vector<Receipt> decode_receipts(std::string_view bytes) {
   return receipts;
 }
 
+void append_request_count(std::string& receipts, std::uint32_t requests) {
+  Encoder out;
+  out.u32(requests);
+  receipts += out.view();
+}
+
+std::optional<std::uint32_t> request_count_in(std::string_view receipts) {
+  Decoder in(receipts.substr(encode_receipts(decode_receipts(receipts)).size()));
+  const std::uint32_t requests = in.u32();
+  return in.complete() ? std::optional(requests) : std::nullopt;
+}
+
 void encode(Encoder& out, const SettleRequest& m) {
   out.u64(m.id);
   out.u64(m.term.value);

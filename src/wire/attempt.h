@@ -34,6 +34,10 @@ inline constexpr std::size_t kReceiptResultBytesMax = std::size_t{64} << 10U;
 std::string encode_receipts(std::span<const Receipt> receipts);
 // Returns the receipts before the first malformed one.
 std::vector<Receipt> decode_receipts(std::string_view bytes);
+// A u32 after the receipts says how many requests the entry commits. It is shorter than a receipt,
+// so releases before 0.5.0 ignore it. Their own entries lack it.
+void append_request_count(std::string& receipts, std::uint32_t requests);
+std::optional<std::uint32_t> request_count_in(std::string_view receipts);
 
 // Asks the leader of `term` about an attempt without a reply. If the leader is still serving it, it
 // reports that as usual. Otherwise it never will serve it, and sends a SettleReply.

@@ -125,6 +125,7 @@ bool decode_header(Decoder& in, Command& command) {
   command.kind = static_cast<CommandKind>(kind);
   command.transaction = (flags & kTransactionFlag) != 0;
   command.no_parse = (flags & kNoParseFlag) != 0;
+  command.own_commit = (flags & kOwnCommitFlag) != 0;
   const bool foreign_keys = (flags & kForeignKeysFlag) != 0;
   if ((flags & kSettledFlag) != 0) command.foreign_keys = foreign_keys;
   if (foreign_keys && !command.foreign_keys) return false;
@@ -184,7 +185,7 @@ void stamp_command(std::string& command, const Stamp& stamp) {
   CHECK(command.size() >= kHeaderSize);
   if (!has_long_seed(command)) command.append(kSeedTrailerSize, '\0');
   auto flags = static_cast<std::uint8_t>(command[kFlagsAt]);
-  flags &= kTransactionFlag | kNoParseFlag | kClusterFlag;
+  flags &= kTransactionFlag | kNoParseFlag | kClusterFlag | kOwnCommitFlag;
   flags |= kLongSeedFlag;
   if (stamp.foreign_keys) flags |= kSettledFlag;
   if (stamp.foreign_keys.value_or(false)) flags |= kForeignKeysFlag;
@@ -206,6 +207,11 @@ std::string_view first_sql_of(std::string_view bytes) {
 void set_command_kind(std::string& command, CommandKind kind) {
   CHECK(command.size() >= kHeaderSize);
   overwrite(command, kKindAt, static_cast<std::uint8_t>(kind));
+}
+
+void request_own_commit(std::string& command) {
+  CHECK(command.size() >= kHeaderSize);
+  command[kFlagsAt] = static_cast<char>(command[kFlagsAt] | kOwnCommitFlag);
 }
 
 Result<Command> decode_command(std::string_view bytes) {

@@ -89,6 +89,7 @@ struct Command {
   CommandKind kind = CommandKind::execute;
   bool transaction = false;
   bool no_parse = false;
+  bool own_commit = false;  // See request_own_commit().
   // Whether foreign keys are enforced; nullopt: as this node was told, for entries of 0.1.0.
   std::optional<bool> foreign_keys = {};
   WallTime stamp;
@@ -138,6 +139,9 @@ struct Stamp {
 void stamp_command(std::string& command, const Stamp& stamp);
 // Overwrites the kind in place (a `query` that must go through the log becomes a `strong_read`).
 void set_command_kind(std::string& command, CommandKind kind);
+// Sets flag bit 6, with which the command shares its log entry with no other. Only the leader calls
+// this, so no earlier release sees the flag.
+void request_own_commit(std::string& command);
 // Errc::corrupt unless the bytes are exactly one well-formed command.
 Result<Command> decode_command(std::string_view bytes);
 // What decode_command() would find, if it takes the bytes at all; without the work.

@@ -73,4 +73,12 @@ std::string join_commands(std::span<const std::string_view> commands, std::strin
   return joined;
 }
 
+std::uint32_t requests_in(std::string_view command) {
+  if (is_of_kind(command, CommandKind::strong_read)) return 0;
+  std::uint32_t count = 1;
+  if (is_of_kind(command, CommandKind::execute) && is_numbered(key_of(command)))
+    std::memcpy(&count, command.data() + kStatementsAt, sizeof count);
+  return count;
+}
+
 }  // namespace lockstep::wire

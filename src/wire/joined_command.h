@@ -48,4 +48,8 @@ bool is_transaction(std::string_view command);
 std::string join_commands(std::span<const std::string_view> commands, std::string_view key,
                           bool transaction);
 
+// How many requests that may write are in any command. A joined one does not record where each
+// request ends, so each of its statements counts as one.
+std::uint32_t requests_in(std::string_view command);
+
 }  // namespace lockstep::wire

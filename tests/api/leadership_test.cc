@@ -42,7 +42,7 @@ TEST_F(HandlerTest, a_transfer_names_its_target_in_json) {
   add_member(script_, "n2");
   EXPECT_EQ(send("POST", "/leader?wait", R"({"id":"n2"})", kJson)->status, 200u);
   EXPECT_EQ(send("POST", "/leader", R"({"id":"n2"})", kJson)->status, 200u);
-  // Only this very label makes the body count.
+
   EXPECT_EQ(send("POST", "/leader", R"({"id":"n2"})")->status, 200u);
   EXPECT_EQ(send("POST", "/leader", R"({"id":"n2"})",
                  {{"content-type", "application/json; charset=utf-8"}})
@@ -51,7 +51,7 @@ TEST_F(HandlerTest, a_transfer_names_its_target_in_json) {
   EXPECT_EQ(send("POST", "/leader", "", kJson)->status, 200u);
   EXPECT_EQ(send("POST", "/leader", "{}", kJson)->status, 200u);
   EXPECT_EQ(send("POST", "/leader", R"({"id":null})", kJson)->status, 200u);
-  EXPECT_EQ(script_.calls, (Strings{"transfer n2", "transfer n2", "transfer", "transfer",
+  EXPECT_EQ(script_.calls, (Strings{"transfer n2", "transfer n2", "transfer n2", "transfer n2",
                                     "transfer", "transfer", "transfer"}));
 }
 

@@ -106,5 +106,14 @@ TEST(AttemptFrames, with_an_unknown_kind_or_unsorted_streams_are_refused) {
   EXPECT_FALSE(decode_frame(frame_of(OpenStreams{.streams = {2, 1}})));
 }
 
+RC_GTEST_PROP(Receipts, are_read_alike_with_and_without_a_request_count, (std::uint32_t count)) {
+  const std::vector<Receipt> receipts = any_receipts();
+  std::string bytes = encode_receipts(receipts);
+  RC_ASSERT(!request_count_in(bytes).has_value());
+  append_request_count(bytes, count);
+  RC_ASSERT(request_count_in(bytes).value() == count);
+  RC_ASSERT(decode_receipts(bytes) == receipts);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::wire

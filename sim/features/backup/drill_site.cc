@@ -79,12 +79,25 @@ WallTime DrillSite::wall() const {
 }
 
 SideCluster& DrillSite::add(SideCluster::Shape shape, bool needs_peers) {
-  shape.voters = needs_peers || rng_.chance(1, 3) ? 3U : 1U;
+  SideCluster& cluster = create(std::move(shape), needs_peers || rng_.chance(1, 3) ? 3U : 1U);
+  cluster.start();
+  return cluster;
+}
+
+SideCluster& DrillSite::add_clone(SideCluster::Shape shape, const SideCluster& source) {
+  SideCluster& cluster = create(std::move(shape), source.size());
+  cluster.stop();
+  cluster.restore_disks(source);
+  cluster.start();
+  return cluster;
+}
+
+SideCluster& DrillSite::create(SideCluster::Shape shape, std::size_t voters) {
+  shape.voters = voters;
   shape.bootstraps_together = true;
   shape.store_client += 3 * clusters_.size();
   clusters_.push_back(std::make_unique<SideCluster>(site_, std::move(shape),
                                                     rng_.derive("cluster", clusters_.size())));
-  clusters_.back()->start();
   return *clusters_.back();
 }
 

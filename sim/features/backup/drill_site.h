@@ -50,6 +50,8 @@ class DrillSite {
 
   // Starts a cluster of one or three voters beside the others.
   SideCluster& add(SideCluster::Shape shape, bool needs_peers = false);
+  // Starts a cluster on the disks that `source` has saved.
+  SideCluster& add_clone(SideCluster::Shape shape, const SideCluster& source);
   // Likewise, but it replaces the previous cluster.
   SideCluster& start(const BackupFlags& flags, bool needs_peers = false);
 
@@ -98,6 +100,7 @@ class DrillSite {
  private:
   std::optional<std::string> ask(SideCluster& cluster, const api::Request& request,
                                  bool needs_ready);
+  SideCluster& create(SideCluster::Shape shape, std::size_t voters);
   void check_upload(std::size_t client, const std::string& key, const SimStore::Object& object);
 
   Rng rng_;

@@ -5,6 +5,7 @@
 #include "sim/features/backup/archive_drills.h"
 #include "sim/features/backup/backups.h"
 #include "sim/features/backup/choice_drills.h"
+#include "sim/features/backup/identity_drills.h"
 #include "sim/features/backup/key_drill.h"
 #include "sim/features/backup/restore_drills.h"
 #include "sim/features/backup/upload_drills.h"
@@ -41,6 +42,11 @@ void run_backup_scenes(World& world) {
                       run_restore_race_drill, run_old_disks_drill, run_repeated_term_drill});
 }
 
+void run_identity_scenes(World& world) {
+  run_half_of(world, {run_clone_drill, run_clone_drill, run_late_upload_drill,
+                      run_forgotten_history_drill, run_damaged_record_drill});
+}
+
 void run_archive_scenes(World& world) {
   run_half_of(world, {run_staging_drill, run_backlog_drill, run_gap_drill, run_resumed_base_drill,
                       run_damage_drill, run_retention_drill, run_forked_history_drill,
@@ -62,6 +68,7 @@ Feature backup_feature() {
   feature.drills = {
       {"backup_drill", 45, 1, vary_side_clusters, run_backup_scenes},
       {"archive_drill", 35, 1, vary_side_clusters, run_archive_scenes},
+      {"identity_drill", 15, 1, vary_side_clusters, run_identity_scenes},
   };
   feature.attach = [](World& world) {
     if (!world.swarm().keeps_history) return;

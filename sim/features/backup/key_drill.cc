@@ -82,7 +82,7 @@ class KeyDrill {
     if (!site_.add_mark(cluster_, "first") || !site_.wait_for_archive(cluster_)) return;
     restart();
     if (!expect_backup_with(old_) || !rotate() || !retire_old_key()) return;
-    if (start_with_stray_key()) give_up_lost_keys();
+    if (warn_on_follower() && start_with_stray_key()) give_up_lost_keys();
   }
 
  private:
@@ -175,6 +175,24 @@ class KeyDrill {
   [[nodiscard]] api::BackupHealth backup_health() const {
     const auto leader = cluster_.leader();
     return leader ? cluster_.process(*leader).backup()->health() : api::BackupHealth{};
+  }
+
+  bool warn_on_follower() {
+    if (cluster_.size() == 1 || !site_.wait_for_archive(cluster_)) return true;
+    const std::size_t follower = (*cluster_.leader() + 1) % cluster_.size();
+    const auto warnings = [&] {
+      return static_cast<int>(cluster_.archive(follower).warning.contains(new_.id)) +
+             static_cast<int>(
+                 cluster_.process(follower).backup()->health().warning.contains(new_.id));
+    };
+    cluster_.set_keys(follower, stray_.line);
+    if (rng_.chance(1, 2)) cluster_.crash(follower, {}, milliseconds(50));
+    site_.pass(milliseconds(200));
+    site_.expect("backup status is wrong", poll([&] { return warnings() == 2; }),
+                 "a follower does not warn that its key file lacks the leader's key");
+    cluster_.set_keys(follower, new_.line);
+    return site_.expect("backup status is wrong", poll([&] { return warnings() == 0; }),
+                        "a follower still warns after its key file was corrected");
   }
 
   bool start_with_stray_key() {

@@ -128,19 +128,19 @@ void SideCluster::step_down(std::size_t index, std::optional<std::size_t> succes
       [target](node::Node& node) { node.transfer_leadership(target, [](const Status&) {}); });
 }
 
+void SideCluster::restore_disks(const SideCluster& source) {
+  CHECK(is_stopped_);
+  for (std::size_t i = 0; i < size(); ++i) {
+    machines_[i]->disk().wipe();
+    machines_[i]->disk().copy_from(*source.saved_disks_.at(i));
+  }
+}
+
 void SideCluster::save_disks() {
   CHECK(is_stopped_);
   saved_disks_.clear();
   for (const auto& machine : machines_)
     saved_disks_.emplace_back(std::make_unique<SimDisk>(Rng(1)))->copy_from(machine->disk());
-}
-
-void SideCluster::restore_disks() {
-  CHECK(is_stopped_);
-  for (std::size_t i = 0; i < size(); ++i) {
-    machines_[i]->disk().wipe();
-    machines_[i]->disk().copy_from(*saved_disks_.at(i));
-  }
 }
 
 void SideCluster::set_keys(const std::string& text) {

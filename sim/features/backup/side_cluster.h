@@ -64,7 +64,10 @@ class SideCluster final : public MachineHost {
   void drop_backlog(std::size_t index) { archives_[index]->policy.backlog_bytes_max = 0; }
   // Copies every disk, and goes back to those copies. Precondition: the cluster is stopped.
   void save_disks();
-  void restore_disks();
+  void restore_disks() { restore_disks(*this); }
+  // Likewise with the copies of another cluster of the same size, whose clone this one becomes.
+  void restore_disks(const SideCluster& source);
+  [[nodiscard]] SimDisk& disk(std::size_t index) { return machines_[index]->disk(); }
   // These replace the key file of every node, or of one.
   void set_keys(const std::string& text);
   void set_keys(std::size_t index, const std::string& text) { *key_files_[index] = text; }

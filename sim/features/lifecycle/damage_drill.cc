@@ -32,7 +32,12 @@ class DamageDrill {
       if (machine == damage_.victim && promise == Promise::vote) check_vote();
     };
     const Subscription watching = world_.on_promise.subscribe(watch);
-    damage_.forces_recovery ? damage_and_recover() : damage_bare_quorum();
+    // A node that has lost the end of its log is left out of a recovery.
+    const bool is_repairable = damage_.harm < LastBatchDamage::Harm::zeroed_extent;
+    if (damage_.forces_recovery && is_repairable)
+      damage_and_recover();
+    else
+      damage_bare_quorum();
     for (std::size_t i = 0; i < world_.size(); ++i) world_.start_machine(i);
     converge();
   }
@@ -105,10 +110,12 @@ class DamageDrill {
   // Returns false if the victim's log did not stay idle.
   bool end_victim() {
     using enum LastBatchDamage::Ending;
-    if (damage_.ending == kill) return true;
-    if (damage_.ending == power_loss_when_idle) {
+    // The manual promises to notice a zeroed extent only a second after its last commit.
+    const bool must_rest = damage_.harm == LastBatchDamage::Harm::zeroed_extent;
+    if (damage_.ending == kill && !must_rest) return true;
+    if (damage_.ending == power_loss_when_idle || must_rest) {
       const LogIndex last = victim_.node().core().last_index();
-      world_.run_for(kDamageDrillIdle);
+      world_.run_for(must_rest ? seconds(1) : kDamageDrillIdle);
       if (!log_ends_at(last)) return false;
     } else if (damage_.ending == power_loss_after_stop) {
       world_.stop(damage_.victim, false, std::nullopt);
@@ -132,6 +139,7 @@ class DamageDrill {
         last.offset + rng_.below(storage::kBatchHeaderBytes + last.header.body_bytes);
     world_.trace().emit(EventKind::fault, "corrupt", damage_.victim,
                         {{"file", last.file}, {"offset", offset}});
+    const std::uint64_t extent = storage::batch_bytes(last.header) + storage::kBlockBytes;
     switch (damage_.harm) {
       using enum LastBatchDamage::Harm;
       case flipped_bit:
@@ -141,9 +149,18 @@ class DamageDrill {
       case misdirected_write:
         disk.misplace(last.file, last.offset - storage::kBlockBytes, last.offset);
         return;
+      case unreadable_extent:
+        world_.expect_lost_log_end(damage_.victim);
+        for (std::uint64_t at = 0; at < extent; at += storage::kBlockBytes)
+          disk.spoil(last.file, last.offset + at);
+        return;
+      case zeroed_extent:
+        world_.expect_lost_log_end(damage_.victim);
+        [[fallthrough]];
       case zeroed_block: {
         std::string bytes = disk.contents(last.file).value_or("");
-        bytes.replace(last.offset, storage::kBlockBytes, storage::kBlockBytes, '\0');
+        const std::uint64_t length = damage_.harm == zeroed_block ? storage::kBlockBytes : extent;
+        bytes.replace(last.offset, length, length, '\0');
         return disk.put(last.file, std::move(bytes));
       }
     }

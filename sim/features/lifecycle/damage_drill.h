@@ -20,9 +20,17 @@ struct LastBatchDamage {
     power_loss_after_stop,   // after a graceful stop
     power_loss_after_start,  // at once, and again when it has reopened its log
   };
-  enum class Harm : std::uint8_t { flipped_bit, unreadable_block, misdirected_write, zeroed_block };
+  enum class Harm : std::uint8_t {
+    flipped_bit,
+    unreadable_block,
+    misdirected_write,
+    zeroed_block,
+    // These two take the end mark too. The victim is then replaced.
+    zeroed_extent,
+    unreadable_extent,
+  };
   static constexpr std::size_t kEndings = 4;
-  static constexpr std::size_t kHarms = 4;
+  static constexpr std::size_t kHarms = 6;
 
   std::size_t victim = 0;  // A voter.
   Ending ending = Ending::kill;

@@ -69,7 +69,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     world_.run_for(seconds(1));
     if (!converge()) return false;
     target_ = draw_voter_except(leader(), leader());
-    switch (rng_.below(8)) {
+    switch (rng_.below(10)) {
       case 0:
         return recover_from_fault();
       case 1:
@@ -82,6 +82,10 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
         return move_transaction();
       case 5:
         return pause_twice();
+      case 6:
+        return wait_for_link();
+      case 7:
+        return move_stalled_transaction();
       default:
         return outlast_transaction();
     }
@@ -194,6 +198,18 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
            await_ready(target_) && expect_lead(kPreferredAfter);
   }
 
+  bool wait_for_link() {
+    const std::size_t third = draw_voter_except(leader(), target_);
+    if (!prefer({target_})) return false;
+    world_.network().set_cut(target_, third, true);
+    if (rng_.chance(1, 2)) world_.network().set_cut(third, target_, true);
+    if (!expect_no_transfer("preferred leader cost a request", kPreferenceLongWork,
+                            "it does not reach " + name_of(third)))
+      return false;
+    world_.network().heal(true);
+    return expect_lead({});
+  }
+
   bool fall_back_to_second() {
     const std::size_t first = draw_voter_except(leader(), target_);
     if (!prefer({first, target_})) return false;
@@ -286,6 +302,38 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     const bool has_moved = transact(stream, kPreferredAfter + kPreferredWithin);
     return expect("preferred leader does not lead", has_moved,
                   name_of(target_) + " waits for a transaction that it could continue");
+  }
+
+  // A transaction that another write has passed must not commit with the time from before its
+  // stall.
+  bool move_stalled_transaction() {
+    constexpr std::string_view kStamp = "UPDATE stalled SET {} = 1000 * unixepoch('subsec')";
+    if (!execute("CREATE TABLE IF NOT EXISTS stalled AS SELECT 0 AS slow, 0 AS fast")) return false;
+    Stream stream{.entry = rng_.below(world_.size())};
+    run_sql(stream, "BEGIN");
+    run_sql(stream, fmt::format(kStamp, "slow"));
+    world_.run_for(swarm_.node.streams.idle_timeout + seconds(1));
+    if (!execute(fmt::format(kStamp, "fast"))) return false;
+    run_sql(stream, "SELECT 1");
+    const WallTime clock_of_target = world_.machine(target_).clock().wall();
+    if (!post(leader(), "/leader?wait", fmt::format(R"({{"id":"{}"}})", name_of(target_))))
+      return false;
+    run_sql(stream, "COMMIT");
+    send(stream, R"({"type":"close"})");
+    if (!expect("preferred leader cost a request", stream.error.empty(),
+                "a transaction failed: " + stream.error))
+      return false;
+    const auto response = world_.ask(
+        target_,
+        http_request(
+            "POST", "/db/query?level=linearizable",
+            fmt::format(
+                R"j(["SELECT iif(slow + 1 >= min(fast, {}), 'new', 'old'), * FROM stalled"])j",
+                clock_of_target.unix_ms)));
+    return expect("transaction differs from plain SQLite",
+                  response && JsonCheck(response->body).at("/results/0/values/0/0") == "new",
+                  "after a transfer, the later commit has the earlier time: " +
+                      (response ? response->body : "timeout"));
   }
 
   // Gives the leader a step of an upload, as the node of its client does. Returns the error.

@@ -13,6 +13,7 @@
 {"batch_gather_tasks", 0, 3},
 {"batch_writes_min", 1, 4},
 {"listed_writes_max", 1, 3},
+{"worker_rendered_values_min", 0, 2},
 {"batch_time_max", microseconds(100), milliseconds(200)},
 {"slow_write_time", milliseconds(1), milliseconds(50)},
 {"unapplied_bytes_max", 4'000, 100'000},

@@ -3,6 +3,7 @@
 #include "sim/features/features.h"
 #include "sim/features/transactions/hrana_clients.h"
 #include "sim/features/transactions/program_workload.h"
+#include "sim/features/transactions/queue_drill.h"
 #include "sim/features/transactions/slow_forwards.h"
 #include "sim/machine/util/draws.h"
 #include "sim/world/life/transaction_settings.h"
@@ -71,6 +72,7 @@ Feature transactions_feature() {
        [](World& world, TimePoint until) { world.part<ProgramWorkload>().start(until); }},
       {"slow_forwards", has_slow_forwards, start_slow_forwards},
   };
+  feature.drills = {{"queue_drill", 10, 1, nullptr, run_queue_drill}};
   return feature;
 }
 

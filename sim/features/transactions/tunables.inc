@@ -33,6 +33,7 @@
 {"read_only_savepoints_max", 1, 2},
 {"read_snapshot_wait", milliseconds(1), milliseconds(500)},
 {"spare_read_snapshots", 0, 2},
+{"spare_read_snapshot_time", milliseconds(1), seconds(1)},
 {"stream_list_interval", milliseconds(50), milliseconds(600)},
 {"stream_list_copies", 2, 5},
 {"stream_read_apply_timeout", milliseconds(20), seconds(2)},

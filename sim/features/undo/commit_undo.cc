@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -17,10 +18,12 @@
 #include "sim/clients/answer.h"
 #include "sim/clients/requests.h"
 #include "sim/features/undo/memory_files.h"
+#include "sim/oracles/committed_log.h"
 #include "sim/oracles/sqlite_file.h"
 #include "sim/world/world.h"
 #include "sql/backup/origin.h"
 #include "sql/undo/commit_reversal.h"
+#include "wire/attempt.h"
 
 namespace lockstep::sim {
 namespace {
@@ -40,6 +43,9 @@ constexpr char kDrillShop[] =
     "CASCADE, "
     "item);"
     "CREATE TABLE @audit(what);"
+    "CREATE TABLE @products(id INTEGER PRIMARY KEY, name, cents);"
+    "CREATE TABLE @sales(product REFERENCES @products);"
+    "INSERT INTO @products(name, cents) VALUES('tea', 1), ('cake', 2), ('jam', 3);"
     "CREATE TRIGGER @replanned AFTER UPDATE OF plan ON @customers BEGIN "
     "INSERT INTO @audit VALUES('plan ' || new.id); END;"
     "CREATE TRIGGER @ordered AFTER INSERT ON @orders BEGIN "
@@ -58,12 +64,13 @@ constexpr char kDrillIndex[] =
     "INSERT INTO @found(rowid, item) VALUES(new.id, new.item); END;";
 constexpr char kRebuildIndex[] = "INSERT INTO @found(@found) VALUES('rebuild');";
 
-// Each mistake is large enough for a commit of its own.
+// Each mistake is large enough for a commit of its own, or asks for one as the shell does.
 struct Accident {
   const char* mistake;
   const char* conflict;  // A later write that makes the reversal skip rows.
   std::size_t skipped;
   const char* residue = "";  // What then remains of the mistake.
+  bool is_typed = false;
 };
 constexpr auto kAccidents = std::to_array<Accident>({
     {"UPDATE @customers SET plan = 'free'", "UPDATE @customers SET plan = 'vip' WHERE id = 2", 1},
@@ -75,6 +82,15 @@ constexpr auto kAccidents = std::to_array<Accident>({
      "DELETE FROM @orders WHERE customer = 8; DELETE FROM @customers WHERE id = 8"},
     {"UPDATE @customers SET plan = 'free'; INSERT INTO @customers(id) VALUES(21), (22)",
      "INSERT INTO @orders VALUES(50, 21, 'tea')", 1, "INSERT INTO @customers(id) VALUES(21)"},
+    {"UPDATE @orders SET item = 'lost' WHERE id < 3", "DELETE FROM @orders WHERE id = 1", 1, "",
+     true},
+    {"INSERT INTO @audit WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT "
+     "1000) SELECT i FROM c",
+     "UPDATE @audit SET what = 'seen' WHERE what = 1", 1, "INSERT INTO @audit VALUES(1)"},
+    {"DELETE FROM @products; INSERT INTO @products(name, cents) VALUES('sofa', 9), ('rug', 8), "
+     "('bed', 7)",
+     "INSERT INTO @sales VALUES(1)", 1,
+     "UPDATE @products SET name = 'sofa', cents = 9 WHERE id = 1"},
 });
 
 // The functions that return false or nullopt end the drill. Most do so without a violation, for
@@ -132,7 +148,7 @@ class UndoDrill {
   }
 
   std::optional<Commit> make_mistake() {
-    const auto index = write(accident_->mistake, 8);
+    const auto index = write(accident_->mistake, 8, accident_->is_typed);
     if (!index) return std::nullopt;
     auto before = image_.at(index->prev());
     auto after = image_.at(*index);
@@ -176,11 +192,11 @@ class UndoDrill {
                                           });
     if (!plan)
       report(kWrongUndo, "its preview failed: " + plan.error().text);
-    else if (plan->skipped.size() != skipped || plan->has_script != (may_skip || skipped == 0))
+    else if (plan->skipped != skipped || plan->has_script != (may_skip || skipped == 0))
       report(kLostWrite,
              fmt::format("its preview skips {} rows and has {} script, but later writes "
                          "conflict with {} rows",
-                         plan->skipped.size(), plan->has_script ? "a" : "no", skipped));
+                         plan->skipped, plan->has_script ? "a" : "no", skipped));
     else
       return Preview{.plan = std::move(*plan), .script = std::move(script)};
     return std::nullopt;
@@ -190,8 +206,9 @@ class UndoDrill {
     const auto present = present_file();
     if (!present) return false;
     const auto contents = [this](SqliteFile& file) {
-      Contents all = file.contents(Fidelity::dump, {prefix_ + "customers", prefix_ + "orders",
-                                                    prefix_ + "audit", prefix_ + "found"});
+      Contents all = file.contents(Fidelity::dump,
+                                   {prefix_ + "customers", prefix_ + "orders", prefix_ + "audit",
+                                    prefix_ + "products", prefix_ + "sales", prefix_ + "found"});
       static_assert(excluded("AUTOINCREMENT counters after the undo of a commit"));
       all.erase("AUTOINCREMENT counter of " + prefix_ + "customers");
       return all;
@@ -223,8 +240,10 @@ class UndoDrill {
   }
 
   // Runs `sql` as one transaction among this many payments, and returns the index of its commit.
-  std::optional<LogIndex> write(std::string_view sql, unsigned payments) {
-    const auto exchange = send_among_payments(execution_of(sql), payments);
+  std::optional<LogIndex> write(std::string_view sql, unsigned payments, bool is_typed = false) {
+    api::Request request = execution_of(sql);
+    if (is_typed) request.headers.emplace_back("x-lockstep-options", "own-commit");
+    const auto exchange = send_among_payments(std::move(request), payments);
     if ((!exchange || !has_succeeded(*exchange)) && excluded("drills whose own requests fail"))
       return std::nullopt;
     return LogIndex{read_answer(*exchange).raft_index.value()};
@@ -263,7 +282,28 @@ class UndoDrill {
     if (!exchanges) return std::nullopt;
     for (std::size_t i = 0; i < exchanges->size(); ++i)
       if (i != position && !has_succeeded((*exchanges)[i])) return std::nullopt;
-    return (*exchanges)[position];
+    return judge_request_counts(*exchanges) ? std::optional((*exchanges)[position]) : std::nullopt;
+  }
+
+  // A commit records at least as many requests as got its index in their responses.
+  bool judge_request_counts(const std::vector<Exchange>& exchanges) {
+    std::map<std::uint64_t, std::uint32_t> acknowledged;
+    for (const Exchange& exchange : exchanges)
+      if (const auto index =
+              has_succeeded(exchange) ? read_answer(exchange).raft_index : std::nullopt)
+        ++acknowledged[*index];
+    const EntryAt entry_at = committed_entries(world_.raft_oracle(), world_.wire_oracle());
+    for (const auto& [index, requests] : acknowledged) {
+      const raft::Entry* const entry = entry_at(LogIndex{index});
+      if (entry == nullptr) continue;
+      const std::uint32_t recorded =
+          wire::request_count_in(wire::receipts_in(entry->payload.view())).value_or(0);
+      if (recorded < requests)
+        return report(kLostWrite,
+                      fmt::format("index {} records {} requests, but {} were acknowledged with it",
+                                  index, recorded, requests));
+    }
+    return true;
   }
 
   // Sends all at once. Their idempotency keys make it safe to send them again.

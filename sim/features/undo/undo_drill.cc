@@ -158,19 +158,28 @@ class UndoDrill : public Drill {
   std::string preview(Round& round) {
     MemoryFiles files;
     std::string script;
-    const auto plan = sql::plan_commit_reversal({.before = files.add(round.before.file),
-                                                 .after = files.add(round.after.file),
-                                                 .present = files.add(round.previewed.file),
-                                                 .may_skip_rows = round.may_skip},
-                                                [&script](std::string_view piece) {
-                                                  script += piece;
-                                                  return Status();
-                                                });
+    sql::CommitReversal request{.before = files.add(round.before.file),
+                                .after = files.add(round.after.file),
+                                .present = files.add(round.previewed.file),
+                                .may_skip_rows = round.may_skip};
+    request.on_skipped = [&round](const sql::SkippedRow& row) {
+      round.skipped.emplace(row.table, row.key);
+      return Status();
+    };
+    const auto plan = sql::plan_commit_reversal(request, [&script](std::string_view piece) {
+      script += piece;
+      return Status();
+    });
     if (!expect(kWrongRows, plan.has_value(),
                 plan ? "" : "the preview failed: " + plan.error().text))
       return "";
-    for (const sql::SkippedRow& row : plan->skipped) round.skipped.emplace(row.table, row.key);
     judge_preview(round, !script.empty());
+    if (plan->alternative) {
+      request.selection = plan->alternative->selection;
+      const auto advised = sql::plan_commit_reversal(request, nullptr);
+      expect(kWrongRows, advised && advised->has_script,
+             "the selection that the refusal suggests is refused too");
+    }
     return script;
   }
 

@@ -98,6 +98,10 @@ void World::check_opening(Machine& machine, const Status& started) {
     return;
   }
   trace_.emit(EventKind::node, "start_failed", number, {{"text", started.error().text}});
+  if (std::exchange(life.lost_log_end, false) && excluded("nodes that cannot repair themselves"))
+    return lose_disk(number, milliseconds(100), true);
+  if (life.rotten && clear_unreadable_log_end(machine, started.error()))
+    return restart_later(number, milliseconds(100));
   if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
     // The operator replaces the node, unless its empty disk could bootstrap a second cluster.
     const bool has_spare_voters =

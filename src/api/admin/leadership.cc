@@ -56,11 +56,12 @@ void begin_transfer(Context& context, ExchangePtr exchange, std::optional<NodeId
       }));
 }
 
+// curl -d sends JSON with the content type of a form. rqlite ignores any other body of another
+// type.
 bool is_json(const Request& request) {
-  for (const auto& [name, value] : request.headers) {
-    if (name == "content-type") return value == "application/json";
-  }
-  return false;
+  for (const auto& [name, value] : request.headers)
+    if (name == "content-type" && value.starts_with("application/json")) return true;
+  return request.body.find_first_of("{[\"") != std::string::npos || request.body.starts_with("id=");
 }
 
 }  // namespace

@@ -177,8 +177,8 @@ void write_process(MetricsText& out, const ProcessFacts& facts) {
               "send queue was full.",
               facts.frames_dropped);
   out.counter("process_cpu_seconds_total", "User and system CPU time of the process.", facts.cpu);
-  out.gauge("process_resident_memory_bytes", "Resident memory of the process.",
-            facts.resident_bytes);
+  out.gauge("process_resident_memory_bytes",
+            "Resident memory of the process, without mapped files.", facts.resident_bytes);
   out.gauge("process_open_fds", "Open file descriptors.", facts.open_files);
   out.gauge("process_max_fds", "Limit on open file descriptors.", facts.open_files_max);
 }

@@ -88,7 +88,8 @@ void AutoBackup::tick() {
     const Duration delay = LOCKSTEP_BUG(backup_interval_restarts)
                                ? options_.interval
                                : std::min(options_.interval, kFirstCheckDelay());
-    leadership_ = Leadership{.term = core.term(), .due = now + delay, .covered_at = now};
+    leadership_ = Leadership{
+        .term = core.term(), .due = now + delay, .covered_at = now, .began = env_.clock.wall()};
   }
   if (leadership_ && leadership_->stored == database_state()) leadership_->covered_at = now;
   if (!attempt_) watch_keys();
@@ -120,7 +121,7 @@ void AutoBackup::watch_keys() {
   const TimePoint now = env_.clock.now();
   key_watch_.tick(now);
   const std::string previous = std::exchange(key_, key_watch_.current());
-  if (!leadership_) return;
+  if (!leadership_) return compare_keys_with_leader();
   if (!previous.empty() && previous != key_) {
     leadership_->due = std::min(leadership_->due, now);
     if (is_upload_only_) leadership_->stored.reset();
@@ -134,6 +135,22 @@ void AutoBackup::watch_keys() {
   if (has_keys && leadership_->has_compared && !is_searching_keys_ &&
       now >= leadership_->key_search_due)
     search_keys();
+}
+
+void AutoBackup::compare_keys_with_leader() {
+  if (!key_watch_.is_encrypted()) return;
+  key_watch_.compare_with_leader(
+      env_.clock.now(),
+      [options = options_,
+       known = probed_name_](env::ObjectStore& store) -> Result<env::ObjectInfo> {
+        if (!options.timestamp) return store.stat(options.key);
+        TransferProgress unused;
+        TRY_ASSIGN(const std::string later,
+                   find_greatest_timestamped(store, options.key, unused, *known));
+        *known = std::max(*known, later);
+        if (known->empty()) return fail(Errc::not_found, "there is no backup");
+        return store.stat(*known);
+      });
 }
 
 void AutoBackup::search_keys() {
@@ -218,7 +235,7 @@ void AutoBackup::check() {
   const auto survey =
       [plan, name = options_.key, progress = attempt_->progress,
        has_timestamps = options_.timestamp,
-       is_undisputed = leadership_->has_compared && !leadership_->objection,
+       is_undisputed = leadership_->has_compared && !leadership_->objection, own = leadership_->own,
        known = leadership_->timestamped_key](env::ObjectStore& store) -> Result<Survey> {
     Survey seen = has_timestamps
                       ? survey_timestamped(store, name, known, plan.label.cluster, *progress)
@@ -231,7 +248,7 @@ void AutoBackup::check() {
       return Survey{.found = examine_backup(store, plan.cluster_key), .is_diverted = true};
     }
     // A cluster that shares a name without timestamps uploads after it has recorded this one.
-    if (found && (!is_undisputed || is_foreign || has_timestamps)) {
+    if (found && (!is_undisputed || found->label != own || has_timestamps)) {
       TRY_ASSIGN(seen.objection, find_objection(store, name, plan.label.cluster));
     }
     return seen;
@@ -279,6 +296,7 @@ void AutoBackup::compare(const Survey& survey) {
     env_.log.write(LogLevel::warning, "backup", *survey.objection);
   if (found) {
     note_key(found->info);
+    look_for_clone(found->label);
     plan.seen = found->label;
     plan.is_seen_own = is_own(found->label);
     plan.is_seen_unproven = plan.is_seen_own && !plan.is_key_unique &&
@@ -296,6 +314,35 @@ void AutoBackup::compare(const Survey& survey) {
   const bool has_compared = std::exchange(leadership_->has_compared, true);
   if (is_current) return succeed(has_compared ? counts_.skipped : counts_.skipped_by_id, state);
   copy();
+}
+
+// This node has confirmed its leadership after the survey, so no other node of its cluster wrote a
+// backup in this term or a later one. A deposed leader's late upload has a lower term. A backup
+// that was there before this term began is no proof, because all disks may have been set back.
+void AutoBackup::look_for_clone(const BackupLabel& found) {
+  Leadership& known = *leadership_;
+  const bool is_new = std::exchange(known.last_seen, found) != found && known.has_compared &&
+                      found.time >= known.began;
+  const bool is_late = found.term < known.term && !LOCKSTEP_BUG(late_upload_taken_for_clone);
+  if (!is_new || is_late || found.cluster != attempt_->plan.label.cluster ||
+      found.writer == writer_ || known.objection || LOCKSTEP_BUG(clone_of_backup_unnoticed))
+    return;
+  const auto record = [name = options_.key, cluster = found.cluster](
+                          env::ObjectStore& store) -> Result<std::optional<std::string>> {
+    TRY(record_clone(store, name, cluster));
+    return find_objection(store, name, cluster);
+  };
+  // After a failure, the clone's next upload leads here again.
+  env::run_on(
+      store_, record, attached_->guard([this](const Result<std::optional<std::string>>& text) {
+        if (!text)
+          return env_.log.write(
+              LogLevel::warning, "backup",
+              "a copy of this cluster uploads to the same name, and that cannot be recorded: " +
+                  text.error().text + ". Stop the copy");
+        if (*text) env_.log.write(LogLevel::warning, "backup", **text);
+        if (leadership_) leadership_->objection = *text;
+      }));
 }
 
 void AutoBackup::note_key(const env::ObjectInfo& stored) {

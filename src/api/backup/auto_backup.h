@@ -44,14 +44,14 @@ struct BackupCounts {
   WallTime last_upload;
 };
 
-// A follower reports the defaults.
+// A follower reports only on its keys.
 struct BackupHealth {
   Duration lag{};  // The age of the oldest commit that may be in no backup.
   bool is_overdue = false;
   std::optional<WallTime> up_to_date_at = {};
   std::optional<WallTime> backup_time = {};
   std::string warning = {};
-  node::KeyReport keys = {};  // A follower knows only its key file.
+  node::KeyReport keys = {};  // A follower knows only the key of the newest backup.
 };
 
 class AutoBackup {
@@ -86,6 +86,8 @@ class AutoBackup {
     node::KeyReport keys = {};  // Its `file` is not used.
     TimePoint key_search_due = {};
     std::optional<std::string> objection = {};  // See backup_rivals.h.
+    WallTime began = {};
+    std::optional<BackupLabel> last_seen = {};
   };
   struct Survey {
     Result<StoredBackup> found;
@@ -106,6 +108,7 @@ class AutoBackup {
   void tick();
   void watch_attempt();
   void watch_keys();
+  void compare_keys_with_leader();
   void search_keys();
   void note_key(const env::ObjectInfo& stored);
   static Survey survey_timestamped(env::ObjectStore& store, const std::string& name,
@@ -114,6 +117,7 @@ class AutoBackup {
   [[nodiscard]] std::string next_timestamped_key(const Survey& survey) const;
   void check();
   void compare(const Survey& survey);
+  void look_for_clone(const BackupLabel& found);
   [[nodiscard]] bool is_own(const BackupLabel& label) const;
   void note_difference(const Result<StoredBackup>& found);
   void copy();
@@ -142,6 +146,8 @@ class AutoBackup {
   node::KeyWatch key_watch_;
   std::string key_;  // The ID of the key that encrypts.
   bool is_searching_keys_ = false;
+  // The greatest timestamped name that a follower has seen. Only the store's worker uses it.
+  const std::shared_ptr<std::string> probed_name_ = std::make_shared<std::string>();
   std::set<std::string> kept_unreadable_;  // They are examined even if a listing is not allowed.
   node::Node* node_ = nullptr;
   std::optional<BackupRecord> record_;

@@ -107,7 +107,7 @@ std::string AutoBackup::clock_warning() const {
 
 node::KeyReport AutoBackup::key_report() const {
   if (!key_watch_.file()) return {};
-  node::KeyReport report = leadership_ ? leadership_->keys : node::KeyReport{};
+  node::KeyReport report = leadership_ ? leadership_->keys : key_watch_.follower_report();
   report.file = *key_watch_.file();
   return report;
 }
@@ -121,7 +121,9 @@ std::string AutoBackup::warning() const {
 }
 
 BackupHealth AutoBackup::health() const {
-  if (!leadership_) return {.keys = key_report()};
+  if (!leadership_)
+    return {.warning = key_report().warning("backups of " + store_.describe(options_.key)),
+            .keys = key_report()};
   const TimePoint now = env_.clock.now();
   BackupHealth health{
       .backup_time = leadership_->backup_time, .warning = warning(), .keys = key_report()};

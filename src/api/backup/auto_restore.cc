@@ -85,9 +85,18 @@ Status AutoRestore::prepare(env::Disk& disk) {
     return disk.sync_dir();
   }
   env_.log.write(LogLevel::info, "restore", "ignoring -auto-restore because this node has data");
+  warn_of_fixed_choice();
   ++counts_.skipped;
   gate_->end();
   return {};
+}
+
+void AutoRestore::warn_of_fixed_choice() {
+  if (options_.history.empty() && !options_.point.index && !options_.point.time) return;
+  env_.log.write(
+      LogLevel::warning, "restore",
+      R"(remove "history", "to_time" and "to_index" from the file of -auto-restore now, )"
+      "or the next recovery will not have this cluster's writes");
 }
 
 void AutoRestore::attach(node::Node& node) {
@@ -318,6 +327,7 @@ void AutoRestore::loaded() {
   env_.log.write(LogLevel::info, "restore",
                  fmt::format("restored {} bytes from {}", backup.bytes, backup.name));
   ++counts_.restored;
+  warn_of_fixed_choice();
   if (backup.foreign_keys || cluster_settings(*node_).foreign_keys) return finish();
   has_user_schema(*node_, "%REFERENCES%", attached_->guard([this](const Result<bool>& found) {
     if (found == true)

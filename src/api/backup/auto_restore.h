@@ -80,6 +80,7 @@ class AutoRestore {
     std::string error = "the request did not finish";
   };
 
+  void warn_of_fixed_choice();
   void look();
   void look_later();
   void start_download();

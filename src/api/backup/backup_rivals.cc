@@ -53,6 +53,10 @@ Status record_rival(env::ObjectStore& store, const std::string& name, const std:
   return ignoring_refusal(store.put(key, cluster + "\n"));
 }
 
+Status record_clone(env::ObjectStore& store, const std::string& name, const std::string& cluster) {
+  return store.put(rival_record_name(name, cluster), cluster + "\n");
+}
+
 Status inherit_rivals(env::ObjectStore& store, const std::string& name, const std::string& cluster,
                       const std::string& source) {
   std::vector<std::string> keys;
@@ -78,6 +82,13 @@ Result<std::optional<std::string>> find_objection(env::ObjectStore& store, const
   const std::string key = rival_record_name(name, cluster);
   TRY_ASSIGN(const bool is_noticed, has_rival_record(store, key));
   if (!is_noticed) return std::nullopt;
+  TRY_ASSIGN(const std::string witnesses, read_witnesses(store, key));
+  if (witnesses.starts_with(cluster))
+    return fmt::format(
+        "two clusters with the ID {} ran at the same time, one on a copy of the other's disks, so "
+        "a restore takes neither's backup by default. Stop the copy. Then name the backup that you "
+        "want, or delete {} once the right cluster has uploaded again",
+        cluster, store.describe(key));
   return fmt::format(
       "cluster {} may be a staging copy, because another running cluster found its backup in the "
       "place of its own, so a restore does not take its backups by default. Name the backup that "

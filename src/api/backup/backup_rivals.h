@@ -19,6 +19,8 @@ namespace lockstep::api {
 Status record_rival(env::ObjectStore& store, const std::string& name, const std::string& cluster,
                     const std::string& other, bool is_order_known);
 
+// Another running cluster has the ID `cluster`, which therefore notices itself.
+Status record_clone(env::ObjectStore& store, const std::string& name, const std::string& cluster);
 // `cluster` is restored from `source`, and takes over its notices unless `source` was noticed
 // itself.
 Status inherit_rivals(env::ObjectStore& store, const std::string& name, const std::string& cluster,

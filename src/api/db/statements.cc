@@ -8,6 +8,7 @@
 #include "api/db/statements_admission.h"
 #include "api/json/json_request.h"
 #include "api/request/aside.h"
+#include "api/request/client_options.h"
 #include "api/request/forwarding.h"
 #include "api/request/long_answers.h"
 #include "api/request/replies.h"
@@ -138,6 +139,8 @@ namespace {
 void write(Context& context, ExchangePtr exchange, std::string command) {
   exchange->is_write = true;
   exchange->await_write();
+  if (client_options_of(exchange->request).own_commit && !LOCKSTEP_BUG(own_commit_ignored))
+    wire::request_own_commit(command);
   auto client = exchange->request.demand;
   const auto attempt = exchange->attempt;
   auto done = [exchange = std::move(exchange)](Result<node::Answer>&& answer) mutable {

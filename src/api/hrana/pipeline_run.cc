@@ -193,14 +193,23 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (!std::exchange(has_executed_, true) && loss_ != Loss::none &&
         sql::first_word(text) == "begin")
       return begin_after_loss(std::move(command));
+    parts_ = sequence_ == nullptr ? std::make_shared<ResultParts>(result_format()) : nullptr;
     if (may_send_parts())
-      parts_ = std::make_shared<ResultParts>(exchange_->responder.outlet(),
-                                             hrana_headers(context_, exchange_->request),
-                                             options_.bytes);
+      parts_->send_parts_to(exchange_->responder.outlet(),
+                            hrana_headers(context_, exchange_->request));
     // The stream drops the function with the statement, and the reply's callback keeps this alive.
     streams_.execute(
         stream_, std::move(command), then(&PipelineRun::on_reply),
         [this](const node::LookAhead& wanted) { return predict(wanted); }, parts_);
+  }
+
+  ResultFormat result_format() {
+    return {.wants_rows = step().wants_rows,
+            .cursor_step = pipeline_.endpoint == Endpoint::cursor ? std::optional(steps_.size())
+                                                                  : std::nullopt,
+            .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes),
+            .updates_or_deletes = step().updates_or_deletes(),
+            .has_exact_text = options_.bytes};
   }
 
   // Nothing that follows the first part may replace the response, as the lookup of a key would. So
@@ -252,7 +261,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (std::exchange(may_miss_write_, false) && !reply) has_missed_write_ = true;
     if (parts_ != nullptr && parts_->lacked_memory())
       return record(std::unexpected(no_memory_for_result()));
+    auto rendered = parts_ != nullptr ? parts_->take_rendered() : std::nullopt;
     if (!reply) return record(std::unexpected(note_error(reply.error())));
+    if (rendered) return record(std::move(*rendered));
     const std::uint64_t weight = weight_of(*reply);
     if (operation().kind == Operation::Kind::sequence) {
       if (weight >= kOffloadBytes()) discard(std::move(*reply));
@@ -262,13 +273,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       discard(std::move(*reply));
       return record(std::unexpected(no_memory_for_result()));
     }
-    ResultFormat format{
-        .wants_rows = step().wants_rows,
-        .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes)};
+    ResultFormat format = result_format();
     if (!may_refuse_result()) format.bytes_max = SIZE_MAX;
-    format.updates_or_deletes = step().updates_or_deletes();
-    format.has_exact_text = options_.bytes;
-    if (pipeline_.endpoint == Endpoint::cursor) format.cursor_step = steps_.size();
     auto render = [outcome = std::move(*reply), format,
                    must_succeed = !may_refuse_result()]() -> Rendered {
       if (must_succeed) return render_result(outcome, format).value();
@@ -442,7 +448,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   bool has_run_ahead_ = false;        // The next statement has run, because the last one succeeded.
   bool has_stored_outcomes_ = false;  // See Streams::has_stored_outcomes().
 
-  std::shared_ptr<ResultParts> parts_;  // Only for the last statement.
+  std::shared_ptr<ResultParts> parts_;  // Of the latest statement.
   ResponseBody body_;
   std::string response_;
   ResponseBudget budget_{context_.options};

@@ -41,6 +41,8 @@ class ResponseBudget {
   [[nodiscard]] static std::size_t bytes_left(std::size_t size) {
     return kResponseBytesMax() - std::min(size, kResponseBytesMax());
   }
+  // Whether so many bytes need a reservation. Any thread.
+  [[nodiscard]] static bool counts(std::uint64_t bytes) { return bytes >= kMemoryStepBytes(); }
   // Whether there is room for the results of statements that run ahead, which cannot be refused.
   [[nodiscard]] bool may_look_ahead(std::size_t size) const {
     return !is_short_of_memory_ && bytes_left(size) >= kResponseBytesMax() / 4;
@@ -71,7 +73,7 @@ class ResponseBudget {
                                                          256U << 10U};
 
   bool take(std::uint64_t bytes, std::shared_ptr<void>& memory) {
-    if (bytes < kMemoryStepBytes() || !options_.take_memory) return true;
+    if (!counts(bytes) || !options_.take_memory) return true;
     memory = options_.take_memory(bytes, MemoryFor::answer);
     is_short_of_memory_ = memory == nullptr;
     return !is_short_of_memory_;

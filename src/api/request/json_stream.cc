@@ -5,6 +5,9 @@
 
 #include "api/request/replies.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
+#include "base/no_memory.h"
+#include "sql/long_result.h"
 
 namespace lockstep::api {
 namespace {
@@ -12,6 +15,8 @@ namespace {
 // Rows are taken when there are many, so a single one took much longer than this; but zero would be
 // left out, and clients rely on a time.
 constexpr Duration kSomeTime = microseconds(1);
+// Fewer values cost the event loop less to render than to finish here.
+constexpr Tunable<std::size_t> kWorkerRenderedValuesMin{"worker_rendered_values_min", 16};
 
 }  // namespace
 
@@ -37,6 +42,23 @@ bool JsonStream::take(const sql::CommandResult& part, bool goes_on, bool may_sen
   may_send_ = may_send;
   state_ = writer_->append(part, kSomeTime, goes_on);
   return state_.has_value();
+}
+
+// The last result stays open, so that finish() can give it the time of the request. Earlier results
+// would have no time.
+void JsonStream::offer_rest(sql::CommandResult& rest) {
+  auto& statements = rest.statements;
+  if (has_taken_ || !rest.error.empty() || statements.empty()) return;
+  auto* const rows = std::get_if<sql::Rows>(&statements.back().outcome);
+  if (rows == nullptr ||
+      (statements.size() > 1 ? options_.timings
+                             : rows->cells.size() < kWorkerRenderedValuesMin()) ||
+      sql::is_long(rest))
+    return;
+  if (!if_there_is_memory([&] { is_short_ = take(rest, true, false); }) || !is_short_)
+    return begin();
+  if (!LOCKSTEP_BUG(rendered_rows_kept)) *rows = {};
+  statements.erase(statements.begin(), statements.end() - 1);
 }
 
 void JsonStream::end() {

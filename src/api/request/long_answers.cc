@@ -124,7 +124,7 @@ void answer_long_read(Context& context, ExchangePtr exchange, node::Answer answe
   }
   const auto aside = std::make_shared<Aside>(*exchange, std::move(answer));
   work_then(
-      context, true,
+      context, !stream->is_short(),
       [aside, stream] { return aside->use_up([&] { return stream->finish(aside->envelope); }); },
       [&context, stream, exchange = std::move(exchange)](Result<std::string> body) mutable {
         // The client sees only a closed connection, so the log is the one place for the cause.

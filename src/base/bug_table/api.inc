@@ -22,6 +22,7 @@
 {"batch_renumbered", "a retried batch of queued writes gets a new sequence number"},
 {"freshness_ignored", "reads ignore the freshness parameter"},
 {"lag_ignored", "reads ignore the freshness_strict parameter"},
+{"rendered_rows_kept", "the rows that a read worker has rendered are rendered a second time"},
 {"restarted_read_keeps_rows",
  "a read that restarts in the long pool keeps the rows of its first attempt"},
 {"load_waits_as_write",

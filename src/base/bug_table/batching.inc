@@ -13,3 +13,4 @@
  "a statement in a batch has no receipt, so it runs again when its reply is lost"},
 {"undecided_batch_sent_again", "a statement in a batch that may still commit is sent again"},
 {"stored_outcome_lacks_rowid", "a repeated request gets another last_insert_rowid than at first"},
+{"single_write_waits_in_line", "a single write waits for every transaction that came before it"},

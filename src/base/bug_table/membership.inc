@@ -59,6 +59,7 @@
 {"removed_node_keeps_running", "a removed follower ignores -raft-remove-shutdown"},
 {"ready_node_rejoins", "a node that is removed just after it became ready adds itself again"},
 {"stop_ends_transactions", "a stopping node does not wait for its open transactions"},
+{"preference_ignores_reach", "a preferred node gets leadership although it cannot reach a member"},
 {"preference_first_only", "only the first of the preferred leaders is ever given leadership"},
 {"preference_skips_wait", "a preferred leader is given leadership as soon as it is ready"},
 {"preference_cuts_writer", "a transfer to a preferred leader does not wait for the writer"},

@@ -40,3 +40,6 @@
 {"restore_gives_up_early", "a restore fails at a damaged object although other objects suffice"},
 {"log_never_compacted", "the Raft log is never compacted"},
 {"temp_files_leak", "the temporary files of large writes are never released"},
+{"commit_mark_ignored", "a node votes with a log that has lost its last batches and its end mark"},
+{"unreadable_log_end_cut", "a member takes an unreadable block at the end of its log for a torn write"},
+{"marked_membership_ignored", "a single node does not start with a damaged membership entry that its snapshot covers"},

@@ -34,6 +34,7 @@
  "a transaction in concurrent mode holds the writer while other writes wait"},
 {"locking_repeat_keeps_keys",
  "a locking transaction is repeated with its old rowids, although later ones have committed"},
+{"handover_restores_old_times", "a transfer gives a repeated transaction its old time back"},
 {"locking_repeat_keeps_clock",
  "a locking transaction is repeated with its old times, although later ones have committed"},
 {"waiters_share_the_lock",

@@ -12,3 +12,8 @@
 {"undo_orphans_rows", "the undo of a commit deletes a row that a later row refers to"},
 {"undo_fires_triggers", "the undo of a commit fires triggers"},
 {"undo_counts_own_writes", "commits that change only system tables are counted as the user's"},
+{"shared_commit_counts_as_one", "a commit of several requests records that it has one"},
+{"own_commit_ignored", "a write of the shell or the console shares its commit with other requests"},
+{"import_shares_commit", "a request that inserts many rows shares its commit with other requests"},
+{"undo_takes_refill_for_update", "the undo of a commit that refilled a table changes rows that later rows refer to"},
+{"undo_advice_unchecked", "the undo of a commit suggests a selection that must skip rows too"},

@@ -56,10 +56,12 @@ void print_event_row(std::string_view time, std::string_view index, std::string_
 
 void print_event(const node::ArchiveEvent& event) {
   const std::uint64_t kib = event.bytes >> 10U;
+  const std::uint32_t requests = event.requests.value_or(0);
   print_event_row(
       node::time_text(event.time), to_string(event.index), to_string(event.before),
       kib < 10'240 ? fmt::format("{} KiB", kib) : fmt::format("{} MiB", kib >> 10U),
-      api::escape_controls(fmt::format("{}{}", fmt::join(event.changes, "; "),
+      api::escape_controls(fmt::format("{}{}{}", fmt::join(event.changes, "; "),
+                                       requests > 1 ? fmt::format(" ({} requests)", requests) : "",
                                        event.is_time_exact ? "" : " (perhaps earlier)")));
 }
 
@@ -119,7 +121,9 @@ Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
   }
   std::puts(headed == nullptr
                 ? "found no schema change, load or large transaction"
-                : "For the database just before an event, give its BEFORE to --to-index.");
+                : "To reverse the row changes of an event and keep later writes, give its INDEX to "
+                  "--undo-commit, with --cluster NODE.\n"
+                  "For the database just before an event, give its BEFORE to --to-index.");
   return is_complete ? Status{} : fail(Errc::corrupt, "the list of events is incomplete");
 }
 

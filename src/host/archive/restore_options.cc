@@ -159,7 +159,8 @@ is created only when it is complete. --events and --verify need room for the dat
     --since TIME       only those from this time on
     --until TIME       only those up to this time
     --min-size SIZE    a transaction is large if it changes this much (default 1MiB),
-    --min-rows COUNT   or deletes or updates this many rows of a table (default 1000), or most of them
+    --min-rows COUNT   or inserts, deletes or updates this many rows of a table (default 1000), or
+                       deletes or updates most of them
   --verify           check that the backup, or the archive's whole retention window, restores
     --max-age DURATION        also fail if the newest data is older than this, such as 15m
     --extensions-path PATHS   the SQLite extensions that the schema needs, as for lockstepd

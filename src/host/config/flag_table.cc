@@ -292,6 +292,10 @@ std::vector<Flag> storage_flags() {
            "Size of SQLite's WAL above which reads and transfers that block a "
            "checkpoint are cancelled. At twice this size, writes are refused.",
            &Config::db_wal_max_size),
+      boolean("db-no-mmap",
+              "Read every database page with a system call, instead of copying it from a "
+              "memory mapping.",
+              &Config::db_no_mmap),
       custom("max-memory", "size",
              "Memory budget for the requests, reads and responses of all clients together.",
              set_max_memory,

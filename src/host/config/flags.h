@@ -77,7 +77,8 @@ struct Config {
   Duration write_queue_timeout = milliseconds(50);  // 0: a batch waits until it is full
   bool write_queue_tx = false;
   std::uint64_t http_threads = 0;  // 0: Resources::io_threads()
-  std::uint64_t max_memory = 0;    // for clients; 0 on the command line: memory_for_clients()
+  bool db_no_mmap = false;
+  std::uint64_t max_memory = 0;  // for clients; 0 on the command line: memory_for_clients()
   Duration shutdown_delay{};
   bool raft_shutdown_stepdown = true;
   bool raft_remove_shutdown = false;

@@ -20,6 +20,8 @@
 #include "host/disk/write_behind.h"
 #include "host/os/hardware.h"
 
+#include "host/disk/direct_read.h"
+#include "host/os/file_mapping.h"
 #include "sql/util/file_layout.h"
 #include "sql/vfs/temp_names.h"
 
@@ -126,30 +128,37 @@ class PosixFile final : public env::File {
  public:
   // `deferred` is null, or shared by all handles of the file.
   PosixFile(std::string path, int fd, std::shared_ptr<FileSizeLimitReport> limit_report,
-            std::shared_ptr<DeferredWrites> deferred = nullptr)
+            std::shared_ptr<DeferredWrites> deferred = nullptr, std::uint64_t mapped_bytes_max = 0)
       : path_(std::move(path)),
         fd_(fd),
         limit_report_(std::move(limit_report)),
-        behind_(fd, std::move(deferred)) {}
-  ~PosixFile() override { ::close(fd_); }
+        behind_(fd, std::move(deferred)),
+        mapping_(FileMapping::of(fd, mapped_bytes_max)) {}
+  ~PosixFile() override {
+    mapping_ = nullptr;
+    ::close(fd_);
+  }
 
   Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
+    if (into.size() == sql::kPageBytes && mapping_ && is_serving_read() &&
+        mapping_->copy(fd_, offset, into))
+      return into.size();
     std::size_t got = 0;
     while (got < into.size()) {
       const ssize_t n = restarting([&] {
         return ::pread(fd_, into.data() + got, into.size() - got, static_cast<off_t>(offset + got));
       });
-      if (n < 0 && is_damage(errno))
-        return fail(Errc::corrupt, "read " + path_ + ": " + std::strerror(errno));
-      if (n < 0) return failed("read", path_, errno);
+      if (n < 0) return failed_to_read(errno);
       if (n == 0) break;
       got += static_cast<std::size_t>(n);
     }
     return got;
   }
 
-  // What was written and is not on the disk yet stays in memory, and is read there.
   Result<std::size_t> read_afresh(std::uint64_t offset, std::span<char> into) override {
+    const auto got = read_directly(fd_, offset, into);
+    if (got) return *got;
+    if (is_damage(got.error())) return failed_to_read(got.error());
     leave_to_disk(offset, into.size());
     return read(offset, into);
   }
@@ -200,6 +209,11 @@ class PosixFile final : public env::File {
   void stay_in_memory() override { stays_ = true; }
 
  private:
+  [[nodiscard]] std::unexpected<Error> failed_to_read(int error) const {
+    if (!is_damage(error)) return failed("read", path_, error);
+    return fail(Errc::corrupt, "read " + path_ + ": " + std::strerror(error));
+  }
+
   std::unexpected<Error> failed_to_grow(std::string_view what, int error) {
     if (error == EFBIG && limit_report_) limit_report_->reached_by(path_);
     return failed(what, path_, error);
@@ -214,6 +228,7 @@ class PosixFile final : public env::File {
   int fd_;
   std::shared_ptr<FileSizeLimitReport> limit_report_;
   WriteBehind behind_;
+  std::shared_ptr<FileMapping> mapping_;  // May be null.
   bool stays_ = false;
 };
 
@@ -259,7 +274,9 @@ Result<std::unique_ptr<env::File>> PosixDisk::open(std::string_view name, env::O
   if (fd < 0) return failed("open", path, error);
   auto deferred = name == sql::kWalName ? deferred_wal_ : nullptr;
   if (sql::is_temp_file_name(name)) deferred = std::make_shared<DeferredWrites>(deferral_limit_);
-  return std::make_unique<PosixFile>(path, fd, limit_report_, std::move(deferred));
+  const bool has_pages = name == sql::kMainName || name == sql::kWalName;
+  return std::make_unique<PosixFile>(path, fd, limit_report_, std::move(deferred),
+                                     has_pages ? mapped_bytes_max_ : 0);
 }
 
 void PosixDisk::report_file_size_limit(LogSink& log) {

@@ -52,6 +52,9 @@ class PosixDisk final : public env::Disk {
   // disk. Files opened after this call also log the real cause, once for the whole disk. `log` must
   // outlive them and accept lines from any thread.
   void report_file_size_limit(LogSink& log);
+  // Clients' reads copy single pages from a mapping of this much of the database and of the WAL. It
+  // applies to files that are opened later.
+  void map_pages(std::uint64_t bytes_max) { mapped_bytes_max_ = bytes_max; }
 
  private:
   std::string folder_;
@@ -60,6 +63,7 @@ class PosixDisk final : public env::Disk {
   FileClaims claims_;
   SpareDescriptors spares_;
   const std::uint64_t deferral_limit_;
+  std::uint64_t mapped_bytes_max_ = 0;
   const std::shared_ptr<DeferredWrites> deferred_wal_;
   std::shared_ptr<FileSizeLimitReport> limit_report_;  // Null until it is asked for.
 };

@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
@@ -50,14 +49,13 @@ void hide_inline_configuration(std::vector<std::string>& words) {
   }
 }
 
-// /proc/self/statm: sizes in pages, the second one is what is resident.
+// The pages of mapped files are left out, because they are the kernel's cache.
 std::uint64_t resident_bytes() {
-  const std::string sizes = contents("/proc/self/statm");
-  const auto space = sizes.find(' ');
-  std::uint64_t pages = 0;
-  if (space != std::string::npos)
-    std::from_chars(sizes.data() + space + 1, sizes.data() + sizes.size(), pages);
-  return pages * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
+  std::uint64_t total = 0;
+  std::uint64_t resident = 0;
+  std::uint64_t of_files = 0;
+  std::ifstream("/proc/self/statm") >> total >> resident >> of_files;
+  return (resident - of_files) * static_cast<std::uint64_t>(::sysconf(_SC_PAGESIZE));
 }
 
 }  // namespace

@@ -15,7 +15,8 @@ namespace {
 // One write may take 192 MiB in SQLite, beside the 256 MiB budget for clients and the node itself.
 constexpr std::uint64_t kRecommendedMemoryBytes = 512u << 20;
 constexpr unsigned kConcurrentReadsMin = 2;
-constexpr unsigned kConcurrentReadsMax = 8;
+constexpr unsigned kReadsWithAnyMemory = 8;
+constexpr unsigned kIoThreadsMax = 8;
 
 MachineResources read_machine_resources() {
   MachineResources machine;
@@ -33,11 +34,15 @@ MachineResources read_machine_resources() {
 }  // namespace
 
 unsigned Resources::concurrent_reads() const {
-  return std::clamp(cpus(), kConcurrentReadsMin, kConcurrentReadsMax);
+  // Each one means two workers with their own page caches, and a container may have far less memory
+  // than its machine's CPUs suggest.
+  constexpr std::uint64_t kMemoryPerRead = std::uint64_t{256} << 20U;
+  const auto most = std::max<std::uint64_t>(kReadsWithAnyMemory, memory_bytes / kMemoryPerRead);
+  return std::clamp(cpus(), kConcurrentReadsMin, static_cast<unsigned>(most));
 }
 
 unsigned Resources::io_threads() const {
-  return cpus() <= 2 ? 0 : std::min(cpus() * 3 / 4, kConcurrentReadsMax);
+  return cpus() <= 2 ? 0 : std::min(cpus() * 3 / 4, kIoThreadsMax);
 }
 
 Resources limit_resources(const MachineResources& machine, const CgroupLimits& cgroup) {

@@ -20,7 +20,8 @@ struct Resources {
 
   // `millicpus` rounded up to whole CPUs.
   [[nodiscard]] unsigned cpus() const { return static_cast<unsigned>((millicpus + 999) / 1000); }
-  // The number of reads that run at the same time: cpus(), but from 2 to 8.
+  // The number of reads that run at the same time: cpus(), but at least 2. Beyond 8, each needs
+  // 256 MiB of memory.
   [[nodiscard]] unsigned concurrent_reads() const;
   // The number of threads for HTTP under load: three quarters of cpus(), and at most 8. With two
   // CPUs there is none, because the thread switches cost as much as the thread gains.

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <utility>
 
+#include "host/os/file_mapping.h"
 #include "host/runtime/out_of_memory.h"
 
 namespace lockstep::host {
@@ -177,7 +178,9 @@ void Lane::pass_on() {
 
 void Lane::run(Job& job) {
   const auto began = std::chrono::steady_clock::now();
+  is_serving_read() = traits_.serves_reads;
   job.work();
+  is_serving_read() = false;
   job.work = nullptr;
   if (std::chrono::steady_clock::now() - began > kShortJobMax)
     slow_.store(kJobsAfterALongOne, std::memory_order_relaxed);

@@ -54,6 +54,7 @@ class Lane final : public IdleJob {
     bool offers = false;  // Whether the idle event loop may run its jobs inline.
     bool has_low_cpu_priority = false;
     bool has_low_disk_priority = false;
+    bool serves_reads = false;
   };
   Lane(Completions& completions, Traits traits);
 

@@ -19,9 +19,9 @@ ThreadLanes::ThreadLanes(Loop& loop, unsigned read_lanes, unsigned long_read_lan
   add(env::LaneKind::image, 1, {.name = "image"});
   add(env::LaneKind::scrub, 1,
       {.name = "scrub", .has_low_cpu_priority = true, .has_low_disk_priority = true});
-  add(env::LaneKind::read, read_lanes, {.name = "read", .offers = true});
+  add(env::LaneKind::read, read_lanes, {.name = "read", .offers = true, .serves_reads = true});
   add(env::LaneKind::long_read, long_read_lanes,
-      {.name = "long-read", .has_low_cpu_priority = true});
+      {.name = "long-read", .has_low_cpu_priority = true, .serves_reads = true});
   add(env::LaneKind::compute, read_lanes, {.name = "compute"});
 }
 

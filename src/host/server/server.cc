@@ -31,6 +31,7 @@
 #include "host/os/client_memory.h"
 #include "host/os/descriptors.h"
 #include "host/os/entropy.h"
+#include "host/os/file_mapping.h"
 #include "host/os/process_facts.h"
 #include "host/peer/node_links.h"
 #include "host/runtime/hangups.h"
@@ -141,6 +142,7 @@ Status Server::State::set_up() {
   TRY(open_ports());
   TRY_ASSIGN(disk, open_data_folder(config.data_folder));
   disk->report_file_size_limit(log);
+  if (!config.db_no_mmap) disk->map_pages(mappable_bytes(machine_memory()));
   TRY(http->listen_at_socket_file(config));
   watch_credentials();
   TRY(make_supervisor());
@@ -203,6 +205,7 @@ node::NodeOptions Server::State::node_options(std::uint64_t incarnation) {
       host::node_options(config, advertised, Rng(seed).derive("life", incarnation).next());
   options.restore = backups.restore_gate();
   options.database.memory = http->budget();
+  options.database.write_memory_bytes = machine_memory() / 2;
   options.database.shared_temp_files = share_descriptors().temp_files;
   options.new_cluster = new_cluster;
   if (discovery) discovery->attach(options);

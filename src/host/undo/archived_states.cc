@@ -27,6 +27,10 @@ Status ArchivedStates::list() {
 Result<bool> ArchivedStates::exist() {
   const Status listed = list();
   if (!listed && listed.error().code != Errc::not_found) return std::unexpected(listed.error());
+  // The newest history may be that of a clone, and --undo-commit cannot name another.
+  if (Status unique = node::check_not_cloned(archive_.source(), cluster_, ""); !unique)
+    return fail(unique.error().code,
+                unique.error().text + ". An undo works only after the deletion");
   return listed.has_value();
 }
 

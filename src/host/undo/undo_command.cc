@@ -19,6 +19,7 @@
 #include "host/extensions/extension_loader.h"
 #include "host/undo/archived_states.h"
 #include "host/undo/cluster_client.h"
+#include "host/undo/skipped_rows.h"
 #include "host/undo/undo_options.h"
 #include "host/undo/undo_text.h"
 #include "sql/undo/restore_script.h"
@@ -37,7 +38,6 @@ constexpr char kBeforeMistakeFile[] = "before-mistake.sqlite";
 constexpr char kAfterCommitFile[] = "after-commit.sqlite";
 constexpr char kReplayFile[] = "replay.sqlite";
 constexpr char kScriptFile[] = "restore.sql";
-constexpr char kSkippedFile[] = "skipped.txt";
 
 class Undo {
  public:
@@ -182,13 +182,17 @@ class Undo {
     say(difference_lines(difference));
     if (difference.empty()) say("  no row and no schema object differs");
     if (has_higher_counters) say("  AUTOINCREMENT counters: stay at their highest values");
+    const bool is_complete = std::ranges::all_of(
+        difference.tables, [](const auto& table) { return table.problem.empty(); });
     std::uint64_t rows = 0;
     for (const sql::TableDifference& table : difference.tables)
       rows += table.removed + table.changed;
     say(fmt::format(
-        "It discards {}, and {} added or changed since.",
+        "It discards {}, and {} added or changed since{}.",
         later_ ? counted(later_->commits, "later commit") : "all commits of this cluster",
-        sql::rows_text(rows)));
+        sql::rows_text(rows),
+        is_complete ? ""
+                    : " in the tables that were compared, and an unknown number in the others"));
     return true;
   }
 
@@ -253,7 +257,7 @@ class Undo {
   }
 
   void say_what_tables_discard(std::uint64_t rows) {
-    if (rows == 0) return say("It discards 0 later commits and 0 rows.");
+    if (rows == 0) return say("It overwrites no present row of the chosen tables.");
     say(fmt::format(
         "It discards the present values of {}, in all columns. {} wrote these tables after that "
         "point, the mistake included. To reverse one commit and keep the others, give "
@@ -264,14 +268,15 @@ class Undo {
                : "An unknown number of commits"));
   }
 
-  [[nodiscard]] sql::CommitReversal reversal_on(const char* present) const {
+  [[nodiscard]] sql::CommitReversal reversal_on(const char* present) {
     return {.before = path_of(kEarlierFile),
             .after = path_of(kAfterCommitFile),
             .present = path_of(present),
             .selection = options_.selection,
             .may_skip_rows = options_.changed_rows == sql::ChangedRows::keep,
             .redefined = later_->redefined,
-            .progress = show_step()};
+            .progress = show_step(),
+            .on_skipped = [this](const sql::SkippedRow& row) { return skipped_.add(row); }};
   }
 
   Result<bool> preview_commit() {
@@ -295,8 +300,14 @@ class Undo {
     say(fmt::format("The commit at index {} ({}) made these changes:", commit.value,
                     node::time_text(after.time)));
     say(change_lines(plan.changes));
-    say_skipped(plan.skipped, "cannot be reverted");
-    if (!plan.skipped.empty())
+    say(later_->first_requests
+            ? fmt::format("The commit holds {}.", counted(*later_->first_requests, "request"))
+            : "Warning: a release before 0.5.0 made this commit, and did not count its requests. "
+              "Other clients' writes may be among these changes, and would be reverted too.");
+    say_skipped("cannot be reverted",
+                plan.skipped > 0 && !plan.alternative && !plan.split_triggers.empty());
+    say(conflict_lines(plan));
+    if (plan.skipped > 0)
       say("If a later commit was a mistake too, undo the later mistakes first, newest first.");
     if (plan.already_back > 0)
       say(
@@ -306,65 +317,45 @@ class Undo {
     if (!plan.difference.empty()) {
       say(fmt::format("Cluster {} will get these changes:", facts_.id));
       say(difference_lines(plan.difference));
-      say(fmt::format("It discards 0 later commits and 0 rows, and keeps {}.",
+      say(fmt::format("It keeps {}.",
                       counted(std::max<std::uint64_t>(later_->commits, 1) - 1, "later commit")));
     }
     for (const std::string& note : plan.notes) say("Note: " + note + '.');
-    if (!plan.skipped.empty() && options_.changed_rows != sql::ChangedRows::keep)
-      return fail(Errc::refused,
-                  fmt::format("{} cannot be reverted. Give --changed-rows=keep to skip the rows "
-                              "that are listed and revert the others",
-                              sql::rows_text(plan.skipped.size())));
-    if (!plan.has_script && !plan.skipped.empty())
-      return fail(Errc::refused, "no row can be reverted");
+    TRY(check_requests());
+    if (plan.skipped > 0 && options_.changed_rows != sql::ChangedRows::keep)
+      return fail(Errc::refused, refusal_advice(plan));
+    if (!plan.has_script && plan.skipped > 0) return fail(Errc::refused, "no row can be reverted");
     is_reversible_ = true;
     return plan.has_script;
   }
 
   // Lists the rows that were not listed before.
-  void say_skipped(const std::vector<sql::SkippedRow>& rows, std::string_view heading) {
-    std::vector<sql::SkippedRow> unlisted;
-    for (const sql::SkippedRow& row : rows)
-      if (listed_rows_.emplace(row.table, row.key).second) unlisted.push_back(row);
-    if (unlisted.empty()) return;
-    say(fmt::format("{} {}:", sql::rows_text(unlisted.size()), heading));
-    const SkippedSummary summary = summarize_skipped(unlisted);
-    say(summary.lines);
-    if (!summary.names_every_row) say_complete_list(unlisted);
-    if (std::ranges::count(unlisted, sql::ChangeKind::deleted, &sql::SkippedRow::kind) > 0)
-      say_how_to_get_deleted_rows();
-  }
-
-  void say_complete_list(const std::vector<sql::SkippedRow>& rows) {
-    const auto path = save_skipped(rows);
-    if (path) return say("The complete list is in " + *path);
-    say(fmt::format("The complete list follows, because it cannot be saved ({}):",
-                    path.error().text));
-    for (const sql::SkippedRow& row : rows) say(skipped_line(row));
-  }
-
-  // Returns the path of a file beside the scratch folder, which outlasts the command. Only its
-  // owner can read it, because keys are users' data.
-  Result<std::string> save_skipped(const std::vector<sql::SkippedRow>& rows) {
-    namespace fs = std::filesystem;
-    std::string text;
-    for (const sql::SkippedRow& row : rows) text += api::escape_controls(skipped_line(row)) + '\n';
-    TRY_ASSIGN(const auto file, scratch_.disk().open(kSkippedFile, env::OpenMode::create));
-    TRY(file->write(0, text));
-    std::string path = fmt::format("{}-skipped-{}.txt", scratch_.path(), listed_rows_.size());
-    std::error_code error;
-    fs::permissions(path_of(kSkippedFile), fs::perms::owner_read | fs::perms::owner_write, error);
-    if (!error) fs::rename(path_of(kSkippedFile), path, error);
-    if (error) return fail(Errc::io, fmt::format("cannot create {}: {}", path, error.message()));
-    return path;
-  }
-
-  void say_how_to_get_deleted_rows() {
+  void say_skipped(std::string_view heading, bool needs_earlier_rows) {
+    const bool has_deleted_rows = skipped_.has_deleted_rows();
+    say(skipped_.take_lines(heading));
+    if (has_deleted_rows)
+      say("To get back the rows that stay deleted, restore the state before the commit to a file. "
+          "Insert them from there under new keys, with all rows that refer to them in that file:");
+    else if (needs_earlier_rows)
+      say("This command restores the state before the commit to a file:");
+    else
+      return;
     const LogIndex commit = *options_.commit;
-    say("To get back the rows that stay deleted, restore the state before the commit to a file. "
-        "Insert them from there under new keys, with all rows that refer to them in that file:");
     say("  " + extract_command(options_, commit_history_, commit.prev(),
                                output_path("before-commit", commit)));
+  }
+
+  // The pages of a commit do not show which of its requests changed a row.
+  [[nodiscard]] Status check_requests() const {
+    const std::uint32_t requests = later_->first_requests.value_or(1);
+    if (requests <= 1 || options_.all_requests) return {};
+    return fail(
+        Errc::refused,
+        fmt::format(
+            "the commit holds {} requests, and the undo cannot tell their changes apart. Narrow it "
+            "to the mistake with --table, --column and --only, or else repair the rows with SQL. "
+            "If the preview shows nothing but the mistake, add --all-requests",
+            requests));
   }
 
   // See sql::TableRestore::before_mistake.
@@ -472,9 +463,8 @@ class Undo {
 
   // The result file has the state in which the cluster judged the rows again.
   void report_late_skips() {
-    const auto plan = sql::plan_commit_reversal(reversal_on(kResultFile),
-                                                [](std::string_view) { return Status(); });
-    if (plan) return say_skipped(plan->skipped, "changed after the preview, and stayed so");
+    const auto plan = sql::plan_commit_reversal(reversal_on(kResultFile), nullptr);
+    if (plan) return say_skipped("changed after the preview, and stayed so", false);
     say("Note: rows that changed after the preview were skipped, but cannot be listed, because " +
         scratch_.explain(plan.error()) + '.');
   }
@@ -487,9 +477,9 @@ class Undo {
   std::optional<ArchivedStates> own_;  // Absent if the cluster does not write to the archive.
   node::ArchiveRestore earlier_;
   node::RestoredDatabase present_;  // The state of the preview. Without `own_`, only its index.
-  std::optional<node::LaterCommits> later_;                    // Absent if the archive cannot tell.
-  std::set<std::pair<std::string, std::string>> listed_rows_;  // Skipped rows, by table and key.
-  bool is_reversible_ = false;                                 // The change is one of rows only.
+  std::optional<node::LaterCommits> later_;  // Absent if the archive cannot tell.
+  SkippedRows skipped_{scratch_};
+  bool is_reversible_ = false;  // The change is one of rows only.
   std::string commit_history_;  // The history that has the commit to reverse.
   // The newest state before the change that is known to be recoverable.
   LogIndex secured_;

@@ -34,6 +34,7 @@ constexpr std::array kUndoFlags = {
     UndoFlag{.name = "changed-rows"},
     UndoFlag{.name = "wait"},
     UndoFlag{.name = "extensions-path"},
+    UndoFlag{.name = "all-requests", .has_value = false},
     UndoFlag{.name = "yes", .has_value = false},
     UndoFlag{.name = "dry-run", .has_value = false},
     UndoFlag{.name = "user", .letter = "u"},
@@ -110,6 +111,7 @@ Status set_undo_option(std::string_view name, const std::string& value, UndoOpti
   if (name == "column") options.selection.columns.push_back(value);
   if (name == "password-file") options.password_file = value;
   if (name == "extensions-path") options.extensions_path = value;
+  if (name == "all-requests") options.all_requests = true;
   if (name == "yes") options.yes = true;
   if (name == "dry-run") options.dry_run = true;
   if (name == "ca-cert") options.nodes.tls.ca_file = value;
@@ -142,6 +144,8 @@ Status check_undo_options(const UndoOptions& options) {
   const sql::ChangeSelection& selection = options.selection;
   if (!options.commit && !(selection.columns.empty() && selection.kinds.empty()))
     return wrong_undo_usage("--column and --only need --undo-commit");
+  if (!options.commit && options.all_requests)
+    return wrong_undo_usage("--all-requests needs --undo-commit");
   if (options.commit && options.changed_rows == sql::ChangedRows::revert)
     return wrong_undo_usage(
         "--undo-commit overwrites no later write, so --changed-rows must be keep");
@@ -244,6 +248,15 @@ std::string load_command(const UndoOptions& options, const std::string& file) {
                      shell_word(fmt::format(".restore {0}{1}{0}", quote, path)));
 }
 
+std::string selection_flags(const sql::ChangeSelection& selection) {
+  std::string flags;
+  for (const std::string& table : selection.tables) flags += " --table " + shell_word(table);
+  for (const std::string& column : selection.columns) flags += " --column " + shell_word(column);
+  for (const sql::ChangeKind kind : selection.kinds)
+    flags += fmt::format(" --only {}", to_string(kind));
+  return flags.erase(0, 1);
+}
+
 bool names_cluster(std::span<const std::string_view> arguments) {
   return std::ranges::any_of(arguments, [](std::string_view argument) {
     const UndoFlag* const flag = undo_flag_of(argument);
@@ -273,6 +286,7 @@ for four copies of the database and for the changed rows as SQL text.
   --only KIND               with --undo-commit: only inserted, updated or deleted rows; repeatable
   --changed-rows CHOICE     with --table: keep or revert the rows that have other values now;
                             with --undo-commit: keep skips the rows that cannot be reverted
+  --all-requests            with --undo-commit: accept that the commit holds several requests
   --dry-run                 show what would change, and change nothing
   --yes                     do not ask; required without a terminal
   --history PREFIX          use this history; required if it belongs to another cluster

@@ -24,6 +24,7 @@ struct UndoOptions {
   std::string extensions_path;
   std::string password_file;
   Duration wait = seconds(60);
+  bool all_requests = false;
   bool yes = false;
   bool dry_run = false;
   // The flags that reach the same cluster, quoted for a shell and without a password.
@@ -43,5 +44,8 @@ std::string load_command(const UndoOptions& options, const std::string& file);
 // The command that writes the archived state at `index` to `file`.
 std::string extract_command(const UndoOptions& options, const std::string& history, LogIndex index,
                             const std::string& file);
+
+// The flags that make this selection, quoted for a shell.
+std::string selection_flags(const sql::ChangeSelection& selection);
 
 }  // namespace lockstep::host

@@ -2,13 +2,24 @@
 
 #include <fmt/format.h>
 
+#include <fmt/ranges.h>
+#include <algorithm>
 #include <array>
-#include <map>
-#include <tuple>
+#include <iterator>
 
+#include "host/undo/undo_options.h"
 #include "sql/util/schema_text.h"
 
 namespace lockstep::host {
+namespace {
+
+std::string subject_of(const sql::CommitChange& change) {
+  const std::string table = sql::name_in_quotes(change.table);
+  return change.column.empty() ? fmt::format("the {} rows of {}", to_string(change.kind), table)
+                               : table + '.' + change.column;
+}
+
+}  // namespace
 
 std::string counted(std::uint64_t count, std::string_view noun) {
   return fmt::format("{} {}{}", count, noun, count == 1 ? "" : "s");
@@ -41,32 +52,49 @@ std::vector<std::string> change_lines(const std::vector<sql::CommitChange>& chan
   return lines;
 }
 
-std::string skipped_line(const sql::SkippedRow& row) {
-  return fmt::format("  {} {} stays {}, because {}", sql::name_in_quotes(row.table), row.key,
-                     to_string(row.kind), row.reason);
+std::vector<std::string> conflict_lines(const sql::ReversalPlan& plan) {
+  std::vector<std::string> lines;
+  for (const sql::CommitChange& change : plan.changes)
+    if (change.conflicts > 0)
+      lines.push_back(fmt::format("Later writes have changed {} in {}.", subject_of(change),
+                                  sql::rows_text(change.conflicts)));
+  for (const auto& [source, target] : plan.split_triggers)
+    lines.push_back(
+        fmt::format("Warning: the triggers of {0} use {1}, but an undo fires no trigger, and this "
+                    "one reverts only a part of the two tables. That leaves wrong what they "
+                    "maintain in {1}, such as totals.",
+                    sql::name_in_quotes(source), sql::name_in_quotes(target)));
+  return lines;
 }
 
-SkippedSummary summarize_skipped(const std::vector<sql::SkippedRow>& rows) {
-  constexpr std::size_t kExamples = 5;
-  using Cause = std::tuple<std::string_view, sql::ChangeKind, std::string_view>;
-  std::map<Cause, std::vector<const sql::SkippedRow*>> groups;
-  for (const sql::SkippedRow& row : rows)
-    groups[Cause(row.table, row.kind, row.reason)].push_back(&row);
-  SkippedSummary summary;
-  for (const auto& [cause, group] : groups) {
-    if (group.size() <= kExamples) {
-      for (const sql::SkippedRow* const row : group) summary.lines.push_back(skipped_line(*row));
-      continue;
-    }
-    const sql::SkippedRow& first = *group.front();
-    summary.lines.push_back(fmt::format(
-        "  {}: {}, each of which stays {}, because {}", sql::name_in_quotes(first.table),
-        sql::rows_text(group.size()), to_string(first.kind), first.reason));
-    summary.lines.push_back("    for example " + first.key);
-    for (std::size_t i = 1; i < kExamples; ++i) summary.lines.back() += "; " + group[i]->key;
-    summary.names_every_row = false;
+std::string refusal_advice(const sql::ReversalPlan& plan) {
+  std::string text = sql::rows_text(plan.skipped) + " cannot be reverted. ";
+  if (plan.alternative) {
+    std::vector<std::string> left;
+    for (const sql::CommitChange& change : plan.alternative->changes)
+      if (!change.is_selected) left.push_back(subject_of(change));
+    text += fmt::format("The selection {} skips no row, and does not revert {}. ",
+                        selection_flags(plan.alternative->selection), fmt::join(left, " or "));
+  } else if (!plan.split_triggers.empty()) {
+    text +=
+        "The safe way is to take the earlier rows from the restored file and to write them with "
+        "ordinary SQL, which fires the triggers. ";
   }
-  return summary;
+  if (!plan.alternative && !plan.refilled_tables.empty()) {
+    sql::ChangeSelection kinds;
+    for (const sql::CommitChange& change : plan.changes)
+      if (change.is_selected) kinds.kinds.insert(change.kind);
+    std::vector<std::string> tables;
+    std::ranges::transform(plan.refilled_tables, std::back_inserter(tables),
+                           [](const std::string& table) { return sql::name_in_quotes(table); });
+    text += fmt::format(
+        "If the commit emptied and refilled {}, first correct or delete the later rows that refer "
+        "to the new ones. If it ran an UPDATE, confirm that with {}. ",
+        fmt::join(tables, " or "), selection_flags(kinds));
+  }
+  return text +
+         "--changed-rows=keep reverts the other rows, and leaves the whole mistake in those that "
+         "are listed";
 }
 
 }  // namespace lockstep::host

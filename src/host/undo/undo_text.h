@@ -17,13 +17,9 @@ std::string counted(std::uint64_t count, std::string_view noun);
 std::vector<std::string> difference_lines(const sql::Difference& difference);
 // One line for each table and column, which says whether it is selected.
 std::vector<std::string> change_lines(const std::vector<sql::CommitChange>& changes);
-std::string skipped_line(const sql::SkippedRow& row);
-
-struct SkippedSummary {
-  std::vector<std::string> lines;
-  bool names_every_row = true;
-};
-// Groups the rows by table and reason. A large group gets a count and examples.
-SkippedSummary summarize_skipped(const std::vector<sql::SkippedRow>& rows);
+// Names the columns in conflict, and what the triggers of an incomplete reversal would have done.
+std::vector<std::string> conflict_lines(const sql::ReversalPlan& plan);
+// The ways to go on after a refusal because of skipped rows, with the safe ones first.
+std::string refusal_advice(const sql::ReversalPlan& plan);
 
 }  // namespace lockstep::host

@@ -11,6 +11,7 @@
 #include "base/instruments.h"
 #include "node/archive/session.h"
 #include "node/archive/standby.h"
+#include "node/common/lineage.h"
 
 namespace lockstep::node {
 namespace {
@@ -147,6 +148,10 @@ void Archiver::tick() {
   choose_role();
   if (session_) session_->tick();
   if (standby_) standby_->tick();
+  if (standby_ && context_->keys.is_encrypted())
+    context_->keys.compare_with_leader(
+        context_->now(), [key = context_->target.prefix + leader_mark(to_string(cluster_))](
+                             env::ObjectStore& store) { return store.stat(key); });
   publish();
   check_invariants();
 }
@@ -160,6 +165,10 @@ void Archiver::publish() {
   next.keys.file = context_->keys.file().value_or(env::KeyIds{});
   if (shipper_) next.error = shipper_->error();
   if (standby_ && next.error.empty()) next.error = standby_->error();
+  if (standby_) {
+    next.keys = context_->keys.follower_report();
+    next.warning = next.keys.warning("objects of this cluster's archive");
+  }
   if (session_) session_->describe(next);
   if (status.error.empty() && !next.error.empty())
     context_->log(LogLevel::warning, "archiving failed and is being retried: " + next.error);

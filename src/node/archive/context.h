@@ -25,6 +25,7 @@ struct ArchiveContext : ArchiveParts {
   LogIndex held;  // The log keeps the entries after this index for the archive.
   std::optional<ObjectName> known_tail;  // The last object that this node wrote or saw.
   bool is_draining = false;
+  bool is_cloned = false;         // Retention would then delete the histories of the other copy.
   bool has_served_empty = false;  // This node has led, and accepted writes, with an empty database.
   // A base or history that replaces a damaged one starts no earlier than this.
   TimePoint repair_at;

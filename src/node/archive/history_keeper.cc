@@ -75,7 +75,7 @@ void HistoryKeeper::tick() {
   if (context_.now() >= inspection_due_ && inspection_.is_ready()) inspect();
   if (context_.keys.is_encrypted() && context_.now() >= key_search_due_ && key_search_.is_ready())
     search_keys();
-  if (!is_base_usable_ || suspects_damage_ || !retention_.is_ready()) return;
+  if (!is_base_usable_ || suspects_damage_ || context_.is_cloned || !retention_.is_ready()) return;
   if (!expired_.empty()) return delete_more();
   if (context_.now() >= retention_due_) plan_deletions();
 }

@@ -51,6 +51,13 @@ Result<std::string> ArchivePlace::read_mark(std::string_view name) {
   return is_unusable ? std::string() : text;
 }
 
+Result<bool> ArchivePlace::has_mark(std::string_view name) {
+  TRY(check_demand());
+  const auto info = store_.stat(prefix_ + std::string(name));
+  if (info || info.error().code == Errc::not_found) return info.has_value();
+  return std::unexpected(info.error());
+}
+
 Result<Lineage> ArchivePlace::read_lineage() {
   TRY(check_demand());
   return Lineage::read(store_, prefix_, 1);

@@ -39,6 +39,7 @@ class ArchivePlace {
   // For the objects of cluster_marks.h. One that is absent, damaged or has an unknown key is empty.
   Status put_mark(std::string_view name, std::string_view text);
   Result<std::string> read_mark(std::string_view name);
+  Result<bool> has_mark(std::string_view name);
   // See node/common/lineage.h. It lists once.
   Result<Lineage> read_lineage();
   Status record_notice(Lineage& lineage, const std::string& cluster, const std::string& other);

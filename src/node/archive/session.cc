@@ -45,6 +45,14 @@ bool ArchiveSession::has_caught_up() const {
 }
 
 void ArchiveSession::tick() {
+  if (!is_over()) clones_.tick();
+  context_.is_cloned = clones_.is_cloned();
+  if (keeper_ && clones_.take_need_for_history()) {
+    keeper_.reset();
+    searching_since_ = context_.env.clock.wall();
+    abandon_history(std::exchange(shipper_, nullptr)->history(),
+                    "a copy of this cluster has used the same archive");
+  }
   if (keeper_ && shipper_->broken() != LogShipper::Break::none) {
     const auto broken = std::exchange(shipper_, nullptr);
     keeper_.reset();
@@ -164,6 +172,7 @@ void ArchiveSession::use_history(const std::string& history, LogIndex index,
 
 void ArchiveSession::describe(ArchiveStatus& status) const {
   status.active = true;
+  if (clones_.is_cloned()) add_warning(status.warning, clones_.warning());
   if (status.error.empty()) status.error = job_.error().empty() ? gap_ : job_.error();
   if (context_.held < context_.applier.applied())
     status.backlog_bytes = context_.snapshotter.archive_backlog_bytes();

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "node/archive/clone_watch.h"
 #include "node/archive/history_keeper.h"
 
 namespace lockstep::node {
@@ -53,6 +54,7 @@ class ArchiveSession {
   std::string gap_;  // Why a new history is needed, while its start is delayed.
   TimePoint upload_due_;
   std::unique_ptr<HistoryKeeper> keeper_;  // It is null until the history is known.
+  CloneWatch clones_{context_};
   ArchiveJob job_;
 };
 

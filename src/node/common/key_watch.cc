@@ -14,6 +14,9 @@ namespace {
 
 constexpr Tunable<Duration> kKeyFileReadInterval{"key_file_read_interval", seconds(1)};
 
+constexpr Duration kKeyComparisonInterval = seconds(60);
+constexpr Duration kKeyComparisonRetry = seconds(5);
+
 }  // namespace
 
 std::vector<std::string> KeyReport::needed() const {
@@ -56,9 +59,30 @@ void KeyWatch::tick(TimePoint now) {
       }));
 }
 
+void KeyWatch::compare_with_leader(
+    TimePoint now, const std::function<Result<env::ObjectInfo>(env::ObjectStore&)>& find) {
+  if (!is_encrypted() || is_comparing_ || now < comparison_due_ ||
+      LOCKSTEP_BUG(follower_key_unchecked))
+    return;
+  is_comparing_ = true;
+  comparison_due_ = now + kKeyComparisonInterval;
+  env::run_on(workers_, find, life_.guard([this, now](const Result<env::ObjectInfo>& found) {
+    is_comparing_ = false;
+    if (found) leaders_key_ = {found->key_id};
+    leaders_key_.erase("");
+    const bool is_settled =
+        found ? follower_report().missing().empty() : found.error().code == Errc::refused;
+    if (!is_settled) comparison_due_ = std::min(comparison_due_, now + kKeyComparisonRetry);
+  }));
+}
+
 void KeyWatch::note(env::KeyIds found) {
   const std::string before = current();
-  if (file_ && *file_ != found) ++changes_;
+  if (file_ && *file_ != found) {
+    ++changes_;
+    leaders_key_.clear();
+    comparison_due_ = {};
+  }
   file_ = std::move(found);
   if (before.empty() || before == current()) return;
   // A rotation keeps the previous key in the file.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -38,6 +39,14 @@ class KeyWatch {
 
   // Starts a read if one is due. A store without a key file is asked only once.
   void tick(TimePoint now);
+  // A node that does not lead calls this after tick(). Every minute, and after a change of the
+  // file,
+  // it lets `find` examine an object that has the leader's key.
+  void compare_with_leader(TimePoint now,
+                           const std::function<Result<env::ObjectInfo>(env::ObjectStore&)>& find);
+  [[nodiscard]] KeyReport follower_report() const {
+    return {.file = file_.value_or(env::KeyIds{}), .used = leaders_key_};
+  }
   // The last content that could be read.
   [[nodiscard]] const std::optional<env::KeyIds>& file() const { return file_; }
   [[nodiscard]] bool is_encrypted() const { return file_ && !file_->held.empty(); }
@@ -60,6 +69,9 @@ class KeyWatch {
   std::string reported_;
   TimePoint due_;
   bool is_reading_ = false;
+  std::set<std::string> leaders_key_;  // It is empty while that is unknown.
+  TimePoint comparison_due_;
+  bool is_comparing_ = false;
   Lifeline life_;
 };
 

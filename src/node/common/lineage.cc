@@ -47,6 +47,14 @@ Status put_record(env::ObjectStore& store, const std::string& prefix, const std:
 
 }  // namespace
 
+std::string leader_mark(std::string_view cluster) {
+  return fmt::format(".leader-{}", cluster);
+}
+
+std::string cloned_mark(std::string_view cluster) {
+  return fmt::format(".cloned-{}", cluster);
+}
+
 Result<Lineage> Lineage::read(env::ObjectStore& store, const std::string& prefix, int listings) {
   Lineage lineage;
   const auto add = [&](std::string_view key) {
@@ -87,6 +95,13 @@ std::set<std::string> Lineage::descendants(const std::string& cluster) const {
       if (source == parent && child != cluster && found.insert(child).second) open.push_back(child);
   }
   return found;
+}
+
+std::set<std::string> Lineage::successors(const std::string& cluster) const {
+  Lineage undisputed = *this;
+  std::erase_if(undisputed.restores_,
+                [&](const auto& restore) { return notices_.contains({restore.first, cluster}); });
+  return undisputed.descendants(cluster);
 }
 
 std::set<std::string> Lineage::ancestors(const std::string& cluster) const {

@@ -21,6 +21,10 @@ namespace lockstep::node {
 // An object counts as absent from a listing only after this many listings without it.
 inline constexpr int kListingAttempts = 4;
 
+// The names of the token and the record of node/archive/clone_watch.h, below the archive's prefix.
+std::string leader_mark(std::string_view cluster);
+std::string cloned_mark(std::string_view cluster);
+
 // All arguments and results that stand for a cluster are its ID, as 32 hexadecimal digits.
 class Lineage {
  public:
@@ -34,6 +38,8 @@ class Lineage {
 
   // The clusters that were restored from `cluster`, directly or through others.
   [[nodiscard]] std::set<std::string> descendants(const std::string& cluster) const;
+  // Those of them that descend from no copy that ran beside `cluster`, and are none themselves.
+  [[nodiscard]] std::set<std::string> successors(const std::string& cluster) const;
   // The clusters that `cluster` has noticed, or that have noticed it.
   [[nodiscard]] std::set<std::string> contemporaries(const std::string& cluster) const;
   // Says why the data that matters may be that of `other`, although the times select `chosen`. The

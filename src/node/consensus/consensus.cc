@@ -299,6 +299,7 @@ void Consensus::carry_out(raft::Effects& effects) {
   }
   for (auto& message : effects.messages) send(std::move(message));
   set_deadline(effects.deadline);
+  marker_.follow();
   // Entries of a leader that was deposed are the next one's to send.
   if (effects.status_changed && core_.role() != raft::Role::leader)
     freight_.drop(wire::Track::entries);

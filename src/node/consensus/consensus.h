@@ -14,6 +14,7 @@
 #include "node/common/leader_changes.h"
 #include "node/common/lifeline.h"
 #include "node/consensus/cluster_identity.h"
+#include "node/consensus/commit_marker.h"
 #include "node/consensus/deferred_entries.h"
 #include "node/consensus/entry_cache.h"
 #include "node/consensus/log_writer.h"
@@ -192,6 +193,8 @@ class Consensus {
   RaftEventLog events_;
   EntryCache cache_;
   LogWriter writer_;
+  CommitMarker marker_{env_, core_, log_,
+                       [this](Error error) { listener_.failed(std::move(error)); }};
   Listener listener_;
   TimePoint deadline_ = kNever;
   env::TimerId timer_;

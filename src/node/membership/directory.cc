@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/instruments.h"
 #include "base/rng.h"
 #include "env/slices.h"
@@ -18,6 +19,12 @@ constexpr Tunable<Duration> kReachableFor{"probe_reachable_lifetime", seconds(3)
 constexpr Tunable<Duration> kProbeWait{"probe_timeout", seconds(1)};
 constexpr Tunable<Duration> kProbeMoment{"probe_unreachable_timeout", milliseconds(100)};
 constexpr Duration kProbeLook = milliseconds(20);
+
+constexpr std::size_t kReachTagsBytesMax = 240;
+
+std::string reach_tag(const NodeId& id) {
+  return '!' + hex_of(hash64(id.value)).substr(0, 7);
+}
 
 }  // namespace
 
@@ -59,12 +66,36 @@ void Directory::look() {
 void Directory::on_ask(const NodeId& from, const wire::ProbeAsk& ask) {
   std::string text =
       ExtensionCheck::is_own_probe(ask.id) ? extensions_.on_ask(from, ask.id) : version_;
+  if (ask.id == kReach) text = unreached_tags();
   consensus_.post(from, wire::ProbeReply{ask.id, api_addr_, std::move(text), versions_,
                                          listener_.room(), listener_.report()});
 }
 
 void Directory::refresh(const NodeId& id) {
   consensus_.post(id, wire::ProbeAsk{kRounds});
+}
+
+void Directory::ask_reach(const NodeId& id) {
+  consensus_.post(id, wire::ProbeAsk{kReach});
+}
+
+std::string Directory::unreached_tags() const {
+  std::string tags;
+  for (const auto& member : consensus_.core().membership().members)
+    if (!reachable(member.id) && tags.size() < kReachTagsBytesMax) tags += reach_tag(member.id);
+  return tags;
+}
+
+std::optional<Directory::Reach> Directory::reach_of(const NodeId& id) const {
+  const Entry* const entry = find(id);
+  if (entry == nullptr || !entry->reach_heard ||
+      env_.clock.now() - *entry->reach_heard > kReachableFor())
+    return std::nullopt;
+  Reach reach{.missed = {}, .heard = *entry->reach_heard};
+  for (const auto& member : consensus_.core().membership().members)
+    if (reachable(member.id) && entry->unreached.contains(reach_tag(member.id)))
+      reach.missed = member.id;
+  return reach;
 }
 
 void Directory::announce() {
@@ -76,8 +107,14 @@ void Directory::on_reply(const NodeId& from, wire::ProbeReply reply) {
   if (!consensus_.core().membership().find(from)) return;
   if (ExtensionCheck::is_own_probe(reply.id))
     return extensions_.on_reply(from, reply.id, reply.version, env_.clock.now());
-  entries_[from] = {std::move(reply.api_addr), std::move(reply.version), reply.room,
-                    env_.clock.now(), reply.preference};
+  if (reply.id == kReach && find(from) == nullptr) return;
+  Entry& entry = entries_[from];
+  entry.api_addr = std::move(reply.api_addr);
+  (reply.id == kReach ? entry.unreached : entry.version) = std::move(reply.version);
+  entry.room = reply.room;
+  entry.heard = env_.clock.now();
+  entry.preference = reply.preference;
+  if (reply.id == kReach) entry.reach_heard = entry.heard;
   listener_.reported(reply.preference);
   note_answer(from, reply.id, reply.versions);
 }

@@ -30,6 +30,8 @@ class Directory {
     wire::Room room = {};  // that it has on its disk; {0, 0}: it has not told
     TimePoint heard;
     wire::PreferenceReport preference = {};
+    std::string unreached = {};  // The last reply to ask_reach(), and its time.
+    std::optional<TimePoint> reach_heard = {};
   };
 
   using Versions = std::map<NodeId, wire::VersionRange>;
@@ -44,6 +46,14 @@ class Directory {
   void start();
   // Asks a member now, without waiting for the next round.
   void refresh(const NodeId& id);
+  // Asks a member which of the others it does not reach.
+  void ask_reach(const NodeId& id);
+  struct Reach {
+    std::optional<NodeId> missed;  // This node reaches that member, and the asked one does not.
+    TimePoint heard;
+  };
+  // Nullopt until it has replied. A member of release 0.4.0 misses none.
+  [[nodiscard]] std::optional<Reach> reach_of(const NodeId& id) const;
   // Sends every member what it would get in its next round.
   void announce();
   void on_ask(const NodeId& from, const wire::ProbeAsk& ask);
@@ -70,6 +80,9 @@ class Directory {
     std::vector<ProbeDone> done = {};
   };
   static constexpr std::uint64_t kRounds = 1;  // ProbeAsk::id of what is asked now and then
+  // The reply to this one has, in place of the release, a tag for each member that is not reached.
+  static constexpr std::uint64_t kReach = 0;
+  [[nodiscard]] std::string unreached_tags() const;
 
   void look();
   // Starts a probe unless one is running.

@@ -139,6 +139,10 @@ Preference::Candidate Preference::candidate(const NodeId& id) const {
     case Health::healthy:
       break;
   }
+  if (const auto reach = parts_.directory.reach_of(id);
+      reach && reach->missed && !LOCKSTEP_BUG(preference_ignores_reach))
+    return {.problem = "does not reach node " + reach->missed->value +
+                       ", which would then have no leader"};
   if (LOCKSTEP_BUG(preference_skips_wait)) return {.healthy_for = kHealthyMin};
   return {.healthy_for = milliseconds(said.healthy_ms)};
 }
@@ -164,7 +168,12 @@ const char* Preference::lasting_work() const {
 
 void Preference::tick() {
   read_list();
-  if (const auto target = successor()) parts_.directory.refresh(*target);
+  const std::optional<NodeId> target = successor();
+  for (const NodeId& id : preferred_) {
+    if (id == self_ || !leads()) break;
+    const auto reach = parts_.directory.reach_of(id);
+    if (id == target || (reach && reach->missed)) parts_.directory.ask_reach(id);
+  }
   advance();
   if (!leads() || preferred_.empty() || preferred_.front() == self_) return overdue_.over();
   // The first 10 s of a healthy node are no reason for a warning.
@@ -177,8 +186,8 @@ void Preference::advance() {
   if (is_transferring_) return;
   const TimePoint now = env_.clock.now();
   const auto target = successor();
-  const bool is_due = target && lasting_work() == nullptr &&
-                      now - parts_.directory.find(*target)->heard <= kReportAgeMax;
+  const auto reach = target ? parts_.directory.reach_of(*target) : std::nullopt;
+  const bool is_due = reach && lasting_work() == nullptr && now - reach->heard <= kReportAgeMax;
   hold_writes(is_due);
   if (!is_due) return;
   // The writes that have been executed get their responses from this leader.

@@ -2,10 +2,11 @@
 // changes no election, and only starts ordinary transfers, so safety does not depend on it.
 //
 // Each node measures for how long it has been healthy, and says so in its probe replies. Once a
-// voter that ranks above the leader has been healthy for 10 s, the leader starts no more writes.
-// That delays nothing while the writer is busy, and makes sure that it becomes idle under any load.
-// The leader then transfers, and the writes that waited go to the next leader. Uploads and TEMP
-// objects outlast single writes, so the leader holds no writes back while it has either.
+// voter that ranks above the leader has been healthy for 10 s, and reaches every member that the
+// leader reaches, the leader starts no more writes. That delays nothing while the writer is busy,
+// and makes sure that it becomes idle under any load. The leader then transfers, and the writes
+// that waited go to the next leader. Uploads and TEMP objects outlast single writes, so the leader
+// holds no writes back while it has either.
 //
 // Without preferred leaders it has no timer and sends nothing. Event-loop thread only.
 #pragma once

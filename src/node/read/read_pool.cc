@@ -165,13 +165,22 @@ void ReadPool::work(sql::Reader& reader, Batch& batch, bool is_long) {
 }
 
 Result<sql::CommandResult> ReadPool::run(sql::Reader& reader, Read& read, bool is_long) {
+  sql::ResultStream* const stream = read.terms.stream.get();
   const sql::Asker asker{.demand = read.terms.demand.get(),
-                         .stream = read.terms.stream.get(),
+                         .stream = stream != nullptr && stream->takes_parts() ? stream : nullptr,
                          .trial_steps = is_long || read.terms.first ? 0 : kShortSteps(),
                          .stream_read = read.terms.stream_read.get()};
-  if (!read.classified) return reader.query(read.command, asker);
-  TRY_ASSIGN(read.is_read_only, reader.is_read_only(read.command, asker));
-  return {};
+  if (read.classified) {
+    TRY_ASSIGN(read.is_read_only, reader.is_read_only(read.command, asker));
+    return {};
+  }
+  auto result = reader.query(read.command, asker);
+  if (!result || stream == nullptr) return result;
+  if (asker.stream_read == nullptr)
+    stream->offer_rest(*result);
+  else if (asker.stream_read->outcome)
+    stream->offer_outcome(*asker.stream_read->outcome);
+  return result;
 }
 
 void ReadPool::finish(Worker& worker) {

@@ -7,6 +7,7 @@
 #include <ranges>
 #include <utility>
 
+#include "base/bugs.h"
 #include "node/archive/cluster_marks.h"
 #include "node/common/lineage.h"
 #include "node/recovery/btree.h"
@@ -367,6 +368,33 @@ class HistoryChooser {
   bool has_skipped_history_ = false;  // No base of it was listed.
 };
 
+// A configuration that has named a history or a point once still does so at the next recovery.
+Status check_successors(const ArchiveSource& source, const ArchiveSelection& selection,
+                        RestoredDatabase& restored) {
+  const bool has_point = selection.point.index || selection.point.time;
+  if (!selection.follows_clusters || (selection.history.empty() && !has_point) ||
+      LOCKSTEP_BUG(history_key_drops_successor))
+    return {};
+  const std::string cluster = to_string(cluster_id_of(restored.history));
+  TRY_ASSIGN(const Lineage lineage, Lineage::read(source.store, source.prefix, kListingAttempts));
+  for (const std::string& later : lineage.descendants(cluster)) {
+    const auto listing = ArchiveListing::read(source, later);
+    if (!listing && listing.error().code == Errc::not_found) continue;
+    if (!listing) return std::unexpected(listing.error());
+    const std::string fact =
+        fmt::format("cluster {} was restored from the chosen cluster {} and wrote until {}", later,
+                    cluster, time_text(listing->histories().back().newest_time()));
+    const auto has_base = [](const ArchiveHistory& each) { return !each.bases.empty(); };
+    if (!has_point && lineage.successors(cluster).contains(later) &&
+        std::ranges::any_of(listing->histories(), has_base))
+      return fail(Errc::refused, fmt::format("{}. To get its data, remove or change --history. To "
+                                             "discard its data, add --to-index with the value {}",
+                                             fact, restored.index.value));
+    restored.notes.push_back(fact + ". Its writes were not restored");
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<ArchiveRestore> restore_from_archive(const ArchiveSource& source,
@@ -387,7 +415,13 @@ Result<ArchiveRestore> restore_from_archive(const ArchiveSource& source, Archive
     if (!has_grown) break;
     restored = chooser.run(listing.histories(), selection);
   }
+  // A clone is also the likely cause if the histories contradict each other.
+  if (restored || (lacks_objects(restored.error()) && !chooser.has_store_failed())) {
+    const std::string& history = restored ? restored->history : listing.histories().back().name;
+    TRY(check_not_cloned(source, to_string(cluster_id_of(history)), selection.history));
+  }
   if (!restored) return std::unexpected(restored.error());
+  TRY(check_successors(source, selection, *restored));
   // A file whose schema cannot be read is not known to be empty.
   ArchiveRestore result{.database = *restored,
                         .history = restored->history,

@@ -117,4 +117,19 @@ WallTime oldest_time(const ArchiveHistory& history) {
   return oldest;
 }
 
+Status check_not_cloned(const ArchiveSource& source, std::string_view cluster,
+                        std::string_view history) {
+  if (history.size() > cluster.size() + 1) return {};
+  const std::string key = source.prefix + cloned_mark(cluster);
+  const auto record = source.store.stat(key);
+  if (!record && record.error().code == Errc::not_found) return {};
+  if (!record) return std::unexpected(record.error());
+  return fail(
+      Errc::refused,
+      fmt::format("two clusters with the ID {} ran at the same time, one on a copy of the other's "
+                  "disks, so the newest data may be the copy's. Stop the copy. Then give the whole "
+                  "name of the right history with --history, or delete the copy's history and {}",
+                  cluster, source.store.describe(key)));
+}
+
 }  // namespace lockstep::node

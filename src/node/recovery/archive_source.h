@@ -59,4 +59,9 @@ std::vector<ClusterHistories> group_by_cluster(const std::vector<ArchiveHistory>
 ArchiveHistory merge_histories(const ClusterHistories& histories);
 WallTime oldest_time(const ArchiveHistory& history);
 
+// Errc::refused if two running clusters have had this ID (node/archive/clone_watch.h), unless
+// `history` is long enough to choose between their histories.
+Status check_not_cloned(const ArchiveSource& source, std::string_view cluster,
+                        std::string_view history);
+
 }  // namespace lockstep::node

@@ -173,9 +173,11 @@ class EventFinder final : public ReplayObserver {
                        .time = transaction.time,
                        .is_time_exact = is_time_exact_,
                        .bytes = pages.size() * wire::kPageSize,
-                       .changes = describe_schema(effect)};
+                       .changes = describe_schema(effect),
+                       .requests = transaction.requests};
     const auto is_mass = [this](const TableChange& each) {
-      return sql::is_mass_change(rows_lost(each), each.rows_before, query_.rows_min);
+      return each.rows_after - std::min(each.rows_before, each.rows_after) >= query_.rows_min ||
+             sql::is_mass_change(rows_lost(each), each.rows_before, query_.rows_min);
     };
     if (event.changes.empty() && event.bytes < query_.bytes_min &&
         std::ranges::none_of(effect.tables, is_mass))

@@ -19,7 +19,7 @@ struct EventQuery {
   std::optional<WallTime> since = {};
   std::optional<WallTime> until = {};
   std::uint64_t bytes_min = sql::kLargeChangeBytes;  // Of changed pages.
-  std::uint64_t rows_min = sql::kLargeChangeRows;    // Deleted or updated in one table.
+  std::uint64_t rows_min = sql::kLargeChangeRows;    // Added to one table, or lost from it.
 };
 
 struct ArchiveEvent {
@@ -30,6 +30,7 @@ struct ArchiveEvent {
   std::uint64_t bytes = 0;    // Of changed pages.
   // Such as "DROP TABLE orders". The names in them are not escaped.
   std::vector<std::string> changes = {};
+  std::optional<std::uint32_t> requests = {};  // Releases before 0.5.0 did not count them.
 };
 
 struct TransactionEffect;

@@ -49,6 +49,7 @@ class CommitExaminer final : public ReplayObserver {
 
   Status after(const ReplayedTransaction& transaction) override {
     if (!is_started_) return {};
+    if (std::exchange(is_first_, false)) found.first_requests = transaction.requests;
     TRY_ASSIGN(const TransactionEffect effect, tracker_.after(transaction));
     const bool is_replaced = effect.schema_steps > 0 && may_replace_database(effect);
     if (is_replaced && !found.replaced) found.replaced = transaction.last;
@@ -126,6 +127,7 @@ class CommitExaminer final : public ReplayObserver {
   TableTracker tracker_;
   const std::set<std::string>& watched_;
   bool is_started_ = false;
+  bool is_first_ = true;
   VersionNumbers version_numbers_{};
   std::uint32_t counter_root_ = 0;
   std::set<std::uint32_t> counter_pages_;

@@ -24,6 +24,8 @@ struct LaterCommits {
   std::set<std::string> redefined = {};  // The tables that were dropped, altered or rebuilt.
   // The highest value that each counter had, also under a later name of its table.
   sql::AutoincrementCounters counters = {};
+  // The number of requests in the first commit, if its entry records that.
+  std::optional<std::uint32_t> first_requests = {};
 };
 
 // Examines the commits in (after, last]. It replays the log in `scratch`, and blocks.

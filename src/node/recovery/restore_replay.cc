@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "sql/checksum/page_hash.h"
+#include "wire/attempt.h"
 
 namespace lockstep::node {
 namespace {
@@ -84,6 +85,8 @@ Status Replay::apply_entry(const ArchivedEntry& entry) {
   if (observer_ != nullptr)
     for (const wire::PageChange& change : decoded.changes)
       run_->transaction.pages.push_back(change.page);
+  if (observer_ != nullptr)
+    run_->transaction.requests = wire::request_count_in(wire::receipts_in(entry.pages.view()));
   if (decoded.header.commits) return commit(decoded);
   run_->bytes += entry.pages.size();
   if (run_->bytes <= kBufferedRunBytesMax())

@@ -18,7 +18,8 @@ struct ReplayedTransaction {
   LogIndex last;   // The entry that commits it.
   WallTime time;
   bool from_scratch = false;
-  std::vector<std::uint32_t> pages = {};  // The numbers of the changed pages. They may repeat.
+  std::vector<std::uint32_t> pages = {};       // The numbers of the changed pages. They may repeat.
+  std::optional<std::uint32_t> requests = {};  // Releases before 0.5.0 did not count them.
 };
 
 class ReplayObserver {

@@ -191,6 +191,7 @@ Status check_age(std::string_view what, WallTime time, WallTime now, Duration ma
 Result<ArchiveVerdict> verify_archive(const ArchiveSource& source, const std::string& history,
                                       WallTime window_start, env::File& scratch) {
   TRY_ASSIGN(ArchiveListing listing, ArchiveListing::read(source, history));
+  TRY(check_not_cloned(source, listing.histories().back().cluster(), history));
   auto verdict = WindowCheck(source, window_start, scratch).run(listing.histories());
   if (!verdict || verdict->problems.empty()) return verdict;
   // The problem may be an incomplete listing, or objects that expired during the check.

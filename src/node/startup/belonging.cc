@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bugs.h"
 #include "node/startup/recovery.h"
 #include "raft/well_formed.h"
 #include "storage/inventory.h"
@@ -39,6 +40,25 @@ Status check_newest(const storage::Replayed& log, storage::SegmentMark newest) {
   return {};
 }
 
+Status check_commit_mark(const storage::Replayed& log) {
+  const std::optional<storage::CommitMark>& mark = log.commit_mark;
+  const storage::SegmentHeader& newest = log.segments.back().header;
+  const LogIndex last = log.map.last().index;
+  if (!mark || mark->salt != newest.salt || mark->index <= last ||
+      LOCKSTEP_BUG(commit_mark_ignored))
+    return {};
+  const std::string loss = "the end of the file \"" + storage::segment_name(newest.sequence) +
+                           "\" is lost: the Raft log ends at index " + to_string(last) +
+                           ", but this node had committed index " + to_string(mark->index) +
+                           ". Check the disk";
+  if (mark->sole_membership.empty()) return cannot_go_on(loss);
+  return fail(Errc::refused,
+              loss +
+                  ". If an archive or a backup has these writes, start on an empty data directory "
+                  "with -auto-restore FILE. To start without them, delete the file " +
+                  std::string(storage::kCommitMarkName));
+}
+
 Status check_terms(const raft::Recovered& log) {
   if (log.terms.empty()) return {};
   // A single frame could take a node of 0.1.0 to the last term of all.
@@ -53,6 +73,7 @@ Status check_terms(const raft::Recovered& log) {
 // Whether it has all that it promised others.
 Status check_memory(const storage::Replayed& log, const storage::VoteAtRest& vote) {
   if (!vote.untouched) TRY(check_newest(log, vote.newest));
+  TRY(check_commit_mark(log));
   if (!log.recovered.terms.empty() && log.recovered.terms.back() > vote.term)
     return cannot_go_on("the Raft log has term " + to_string(log.recovered.terms.back()) +
                         " but the file \"vote\" only term " + to_string(vote.term) +

@@ -31,6 +31,7 @@ struct StepServer::Transaction {
   bool is_locking = false;
   // No write up to this index has a later time than its record. Absent: one may have.
   std::optional<LogIndex> times_valid_at = {};
+  bool reads_clock = false;
 
   [[nodiscard]] bool can_repeat() const { return repeatable != sql::Repeatable::never; }
   [[nodiscard]] bool keeps_keys() const {

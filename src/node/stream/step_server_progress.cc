@@ -158,13 +158,20 @@ void StepServer::record(Guest& guest, const sql::StreamProgress& progress, StepR
   transaction.repeatable = std::max(transaction.repeatable, progress.repeatable);
   transaction.keys_were_reserved = reply.keys_are_reserved = transaction.keeps_keys();
   reply.is_open = true;
-  reply.holds_writer = progress.writer == sql::StreamProgress::Writer::held;
+  transaction.reads_clock = transaction.reads_clock || progress.reads_clock;
+  const bool holds_writer = progress.writer == sql::StreamProgress::Writer::held;
+  // The next leader repeats the holder of the writer with the times in its record. A transaction
+  // that has since been repeated with a later time must not get those back.
+  const bool has_outdated_times = transaction.is_locking && transaction.reads_clock &&
+                                  !transaction.times_valid_at &&
+                                  !LOCKSTEP_BUG(handover_restores_old_times);
+  reply.holds_writer = holds_writer && !has_outdated_times;
   reply.seen = consensus_.core().last_index();
   transaction.reads_valid_at = reply.seen;
   if (!reply.details.empty() || !progress.rows.empty()) transaction.rows = progress.rows;
   if (transaction.times_valid_at) transaction.times_valid_at = reply.seen;
   if (transaction.can_repeat()) transaction.bytes += add_to_record(transaction.record, step, reply);
-  if (reply.holds_writer && transaction.bytes > options_.recorded_bytes_max)
+  if (holds_writer && transaction.bytes > options_.recorded_bytes_max)
     transaction.repeatable = sql::Repeatable::never;
   reply.is_recorded = transaction.can_repeat();
   if (!reply.is_recorded) {

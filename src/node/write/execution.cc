@@ -10,6 +10,7 @@
 #include "base/instruments.h"
 #include "sql/answer_codec.h"
 #include "sql/long_result.h"
+#include "wire/joined_command.h"
 #include "wire/page_entry.h"
 
 namespace lockstep::node {
@@ -241,9 +242,11 @@ void Execution::on_sealed(Result<sql::SealedEntry> sealed, LogIndex expected) {
 
 void Execution::add_receipts(std::string& entry) const {
   std::vector<wire::Receipt> receipts;
+  std::uint32_t requests = 0;
   std::size_t bytes = 0;
   for (std::size_t i = 0; i < batch_->writes.size(); ++i) {
     const Write& write = batch_->writes[i];
+    requests += write.hold ? 1 : wire::requests_in(write.command);
     if (write.hold && write.hold->receipt) receipts.push_back(std::move(*write.hold->receipt));
     if (auto own = write.stream ? write.stream->receipt() : std::nullopt)
       receipts.push_back(std::move(*own));
@@ -257,7 +260,9 @@ void Execution::add_receipts(std::string& entry) const {
     bytes += encoded.size();
     if (encoded.size() <= kReceiptResultMax()) receipt.result = std::move(encoded);
   }
-  if (!receipts.empty()) wire::add_receipts(entry, wire::encode_receipts(receipts));
+  std::string encoded = wire::encode_receipts(receipts);
+  wire::append_request_count(encoded, LOCKSTEP_BUG(shared_commit_counts_as_one) ? 1 : requests);
+  wire::add_receipts(entry, encoded);
 }
 
 void Execution::hand_over(raft::Position at) {

@@ -94,12 +94,15 @@ std::size_t Proposer::waiting_statements() const {
 std::uint64_t Proposer::acquire(std::string label, std::shared_ptr<WriterHold> hold, AnswerFn done,
                                 bool goes_first) {
   const std::uint64_t id = last_id_ + 1;
-  enqueue({.command = std::move(label), .done = std::move(done), .hold = std::move(hold)},
-          goes_first);
+  enqueue({.command = std::move(label),
+           .done = std::move(done),
+           .hold = std::move(hold),
+           .goes_first = goes_first});
   return id;
 }
 
-void Proposer::enqueue(Write write, bool goes_first) {
+void Proposer::enqueue(Write write) {
+  const bool goes_first = write.goes_first;
   write.id = ++last_id_;
   // Streams bypass the backlog, where stop() would not find them. Their number bounds them.
   const bool is_of_stream = write.hold || write.stream;
@@ -226,11 +229,21 @@ std::optional<Error> Proposer::lacks_room_to_convert(const wire::Room& room) con
                                std::to_string(room.writes_max) + "; free disk space"};
 }
 
+// A single write needs the executor for microseconds, and a transaction for several round trips.
+// Only the writes that wait at the end of a hold pass, so they cannot starve the next transaction.
+void Proposer::let_single_writes_pass() {
+  if (std::ranges::all_of(queue_, is_hold) || LOCKSTEP_BUG(single_write_waits_in_line)) return;
+  std::ranges::stable_partition(queue_,
+                                [](const Write& write) { return !write.hold || write.goes_first; });
+}
+
 void Proposer::start_batch() {
   const wire::Room room = listener_.room(execution_.unapplied_pages());
   if (const auto error = lacks_room_to_convert(room)) return fail_waiting(*error);
   moved_at_ = env_.clock.now();
+  if (std::exchange(follows_hold_, false)) let_single_writes_pass();
   if (!execution_.owes_entry() && queue_.front().hold) {
+    follows_hold_ = true;
     Write holder = std::move(queue_.front());
     queue_.pop_front();
     held_room_ = room;

@@ -58,7 +58,7 @@ class Proposer {
   void write_statement(std::string_view command, std::shared_ptr<StreamWrite> stream, AnswerFn done,
                        std::shared_ptr<sql::Demand> client);
   [[nodiscard]] std::size_t waiting_statements() const;
-  // Queues a stream for the executor, in order with the writes, and returns the id of its Write.
+  // Queues a stream for the executor, behind the waiting writes, and returns the id of its Write.
   // `label` is a command that shows what it is doing. `done` gets the outcome of its commit, or
   // success after its rollback, or why it has lost the executor. If it `goes_first`, it passes
   // everything that waits.
@@ -116,7 +116,8 @@ class Proposer {
   };
 
   Execution::Listener execution_listener();
-  void enqueue(Write write, bool goes_first = false);
+  void enqueue(Write write);
+  void let_single_writes_pass();
   [[nodiscard]] bool upload_waits(Duration at_least) const {
     const auto matches = [since = env_.clock.now() - at_least](const Write& write) {
       return write.arrived <= since && wire::is_of_kind(write.command, wire::CommandKind::stage);
@@ -150,6 +151,7 @@ class Proposer {
   std::optional<Error> closed_;
   bool is_paused_ = false;
   bool awaits_takeover_ = false;
+  bool follows_hold_ = false;  // A stream was the last to get the executor.
   std::deque<Write> queue_;
   std::deque<Pending> pending_;  // by index
   Backlog backlog_;

@@ -43,6 +43,7 @@ struct Write {
   std::shared_ptr<WriterHold> hold = {};  // If set, `command` only shows what the stream is doing.
   std::optional<wire::AttemptId> attempt = {};
   std::shared_ptr<StreamWrite> stream = {};
+  bool goes_first = false;  // No write may pass this hold.
 
   // A client that only closes its half of the connection still gets the result of a short write.
   [[nodiscard]] bool is_abandoned(TimePoint now) const {

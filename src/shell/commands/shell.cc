@@ -5,6 +5,7 @@
 
 #include "shell/commands/commands.h"
 #include "shell/session/restore.h"
+#include "shell/util/kind.h"
 #include "shell/util/side_files.h"
 #include "shell/util/text.h"
 
@@ -65,7 +66,17 @@ void Shell::end(Source& source) {
 
 void Shell::run(Source& source, const Statement& statement) {
   session_.place = place_of(source.name, statement.line);
+  const bool had_failed = session_.failed();
   runner_.run(statement);
+  const Kind kind = kind_of(statement.sql);
+  if (!had_failed && is_over() && source.has_committed && depth_ > 0)
+    session_.note("The earlier changes of " + source.name +
+                  " that were committed are kept. Remove them before you try again. A file loads "
+                  "whole or not at all between one BEGIN and COMMIT, or in place of the database "
+                  "with .restore --replace FILE.");
+  if (!runner_.in_transaction() && (kind == Kind::commit || kind == Kind::other) &&
+      !is_pragma(statement.sql))
+    source.has_committed = true;
   session_.place.clear();
 }
 

@@ -22,6 +22,7 @@ class Shell {
   struct Source {
     std::string name;  // for errors: " of x.sql"; "": a person
     Splitter splitter;
+    bool has_committed = false;
   };
 
   // One line, without its end. Does at once what it completes.

@@ -134,6 +134,12 @@ void Runner::run(const Statement& statement) {
   const Kind kind = kind_of(statement.sql);
   const bool open = transaction_.has_value();
   const bool is_typed = session_.settings.interactive && session_.place.empty();
+  const std::vector<std::string_view> tokens = first_tokens(statement.sql);
+  if (internal_tables_.is_created_by(tokens) && !is_typed) return;
+  if (!in_transaction() && tokens.size() > 3 && same_word(tokens[1], "defer_foreign_keys"))
+    session_.note(
+        "Warning: PRAGMA defer_foreign_keys has no effect outside a transaction. Load an export "
+        "that begins with it by .restore FILE.");
   const bool begins = !open && (kind == Kind::begin || kind == Kind::savepoint);
   if ((live_ || (is_typed && begins)) && run_live(statement.sql, kind)) return;
   if (kind == Kind::begin && !open) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "base/text/internal_tables.h"
 #include "shell/session/live_transaction.h"
 #include "shell/session/session.h"
 #include "shell/util/kind.h"
@@ -62,6 +63,7 @@ class Runner {
   Session& session_;
   std::optional<Transaction> transaction_;
   std::optional<LiveTransaction> live_;
+  InternalTables internal_tables_;
   // Set by PRAGMA foreign_keys; a node forgets it with the request, so it goes along with each
   // write.
   std::optional<bool> foreign_keys_;

@@ -110,6 +110,8 @@ Result<Json> Session::get_json(const std::string& target) {
 Status Session::send(const Batch& batch, Results& results) {
   client::Request request{.method = "POST", .target = batch.path};
   request.headers.emplace_back("Content-Type", "application/json");
+  // A mistake that has a commit of its own can be undone alone.
+  request.headers.emplace_back("X-Lockstep-Options", "own-commit");
   for (const std::string& each : batch.statements)
     request.body += (request.body.empty() ? '[' : ',') + each;
   request.body += ']';

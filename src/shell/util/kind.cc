@@ -4,6 +4,7 @@
 #include <initializer_list>
 #include <vector>
 
+#include "base/text/internal_tables.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -36,17 +37,6 @@ std::string_view next_token(std::string_view& sql) {
   return token;
 }
 
-// Eight tell all that matters.
-std::vector<std::string_view> first_tokens(std::string_view sql) {
-  std::vector<std::string_view> tokens;
-  while (tokens.size() < 8) {
-    const std::string_view token = next_token(sql);
-    if (token.empty()) break;
-    tokens.push_back(token);
-  }
-  return tokens;
-}
-
 bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
   return std::ranges::any_of(words, [&](auto each) { return same_word(word, each); });
 }
@@ -76,6 +66,16 @@ Kind kind_of_pragma(std::vector<std::string_view> tokens) {
 }
 
 }  // namespace
+
+std::vector<std::string_view> first_tokens(std::string_view sql) {
+  std::vector<std::string_view> tokens;
+  while (tokens.size() < InternalTables::kTokens) {
+    const std::string_view token = next_token(sql);
+    if (token.empty()) break;
+    tokens.push_back(token);
+  }
+  return tokens;
+}
 
 Kind kind_of(std::string_view sql) {
   const std::vector<std::string_view> tokens = first_tokens(sql);

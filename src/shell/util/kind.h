@@ -4,6 +4,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace lockstep::shell {
 
@@ -20,6 +21,8 @@ enum class Kind {
   other,
 };
 Kind kind_of(std::string_view sql);
+// The first InternalTables::kTokens tokens, without comments.
+std::vector<std::string_view> first_tokens(std::string_view sql);
 // Whether the statement is an INSERT, REPLACE, UPDATE or DELETE. After any other statement, the
 // node's rows_affected is left over from an earlier one.
 bool changes_rows(std::string_view sql);

@@ -69,13 +69,15 @@ class PageSums::Guarded final : public env::File {
   enum class From : std::uint8_t { cache, disk };
 
   Result<std::size_t> read_pages(std::uint64_t offset, std::span<char> into, From from) {
-    TRY_ASSIGN(std::size_t got,
-               from == From::disk ? main_->read_afresh(offset, into) : main_->read(offset, into));
+    const auto read_once = [&] {
+      return from == From::disk ? main_->read_afresh(offset, into) : main_->read(offset, into);
+    };
+    TRY_ASSIGN(std::size_t got, read_once());
     if (sums_.first_bad_page(offset, into.size(), {into.data(), got}) == 0) return got;
     // A connection that is being opened reads the file's header under no lock, and may have met a
     // checkpoint between the page and its sum.
     const Held held(sums_.main_writes_);
-    TRY_ASSIGN(got, main_->read(offset, into));
+    TRY_ASSIGN(got, read_once());
     const std::uint32_t bad = sums_.first_bad_page(offset, into.size(), {into.data(), got});
     if (bad == 0 || LOCKSTEP_BUG(page_sums_ignored)) return got;
     LOCKSTEP_DEFENCE(corrupt_page_rejected);

@@ -76,6 +76,7 @@ BatchExecutor::BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages&
       overlay_(files, applied, term, options.overlay_pages),
       uploads_(files),
       changes_(change_buffer_for(options.capture.get())) {
+  overlay_.limit_memory(options.write_memory_bytes);
   const PageState state = applied.state();
   if (state.hash) digest_ = {.pages = state.pages, .hash = *state.hash};
   counters_ = {.last_insert_id = state.last_insert_id, .rows_affected = state.rows_affected};
@@ -208,8 +209,8 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     const std::size_t at = results.size();
     auto command = wire::decode_command(requests[at].command);
     BatchedStatement* const statement = requests[at].statement;
-    const bool is_load = command && wire::load_form(*command);
-    if (at > 0 && (is_load || (is_first_try && must_end_) || is_full(out, keyed_bytes) ||
+    const bool commits_alone = command && (command->own_commit || wire::load_form(*command));
+    if (at > 0 && (commits_alone || (is_first_try && must_end_) || is_full(out, keyed_bytes) ||
                    stream_bytes > kStreamBytesPerBatch))
       break;
     position_ = at;
@@ -240,7 +241,7 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
                             .keyed_bytes = keyed_bytes,
                             .stream_bytes = stream_bytes};
     const bool is_measured =
-        requests.size() > 1 && !is_load && !LOCKSTEP_BUG(large_request_shares_commit);
+        requests.size() > 1 && !commits_alone && !LOCKSTEP_BUG(large_request_shares_commit);
     if (is_measured) TRY(session_->request_size().begin(shares, counted_batches_ > 0));
     TRY_ASSIGN(auto result,
                session_->run(requests[at], *command, shares, is_first_try && at > 0, batch_));
@@ -267,7 +268,7 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     out.result_bytes += bytes;
     if (has_key) keyed_bytes += bytes + result->statements.size() * sizeof(Counters);
     results.push_back(std::move(*result));
-    if (is_load || is_large) break;
+    if (commits_alone || is_large) break;
   }
   return finish_batch(results.size());
 }

@@ -17,7 +17,8 @@ namespace {
 
 // Hundreds of snapshots may be open, so each has a small page cache.
 constexpr int kSnapshotCachePages = 128;
-constexpr char kReadSchema[] = "SELECT count(*) FROM sqlite_schema";
+// It always returns a row, and its cost does not grow with the schema.
+constexpr char kReadSchema[] = "SELECT max(rowid) FROM sqlite_schema";
 
 // SQLite ignores this PRAGMA while any statement is active, as the anchor of a snapshot always is.
 bool replaces_like(std::string_view sql) {

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/bugs.h"
 #include "sql/large_change.h"
 #include "sql/util/file_header.h"
 #include "sql/util/schema_text.h"
@@ -69,6 +70,7 @@ Result<bool> RequestSize::end() {
 
 // It counts no more rows of the table than the answer needs.
 Result<bool> RequestSize::changes_mass_of(const TableRows& table) {
+  if (table.inserted >= kLargeChangeRows && !LOCKSTEP_BUG(import_shares_commit)) return true;
   const std::uint64_t changed = table.updated + table.deleted;
   if (changed < kAllRowsMin) return false;
   if (changed >= kLargeChangeRows) return true;

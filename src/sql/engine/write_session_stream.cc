@@ -188,8 +188,9 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
   // changes up to here must not move behind a later commit that has changed the same rows.
   const bool has_key = concurrent_ && !trace.keys.empty() && concurrent_->changes.has_inserted() &&
                        !LOCKSTEP_BUG(changes_not_final_at_key);
-  const bool has_time = concurrent_ && connection_->vfs().clock_reads() != clock_reads &&
-                        !LOCKSTEP_BUG(changes_not_final_at_time);
+  const bool reads_clock = connection_->vfs().clock_reads() != clock_reads;
+  progress.reads_clock = progress.reads_clock || reads_clock;
+  const bool has_time = concurrent_ && reads_clock && !LOCKSTEP_BUG(changes_not_final_at_time);
   if (has_key || has_time) digest ^= concurrent_->changes.hash();
   return ExecutedStatement{
       .outcome = std::move(outcome), .digest = digest, .keys = std::move(trace.keys)};

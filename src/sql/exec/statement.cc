@@ -20,7 +20,7 @@ constexpr Tunable<std::size_t> kCachedTextMax{"cached_statement_text_max", 4096}
 // A short text may stand for a long program: of views and triggers, or with long names.
 constexpr Tunable<int> kCachedBytesMax{"cached_statement_bytes_max", 64 << 10};
 // A script is not searched to its end for each statement. A later word in double quotes is hidden.
-constexpr std::size_t kQuotesSearchedBytes = Normalizer::kBytesMax;
+constexpr std::size_t kQuotesSearchedBytes = 4096;
 
 Columns columns_of(sqlite3_stmt* statement) {
   const auto text = [](const char* value) { return std::string(value == nullptr ? "" : value); };

@@ -15,6 +15,8 @@ constexpr Page kZeroPage{};
 // Their shares of the disk quota (node/health/room.cc).
 constexpr std::uint64_t kPageWeight = 5;
 constexpr std::uint64_t kZeroPageWeight = 2;
+// For the WAL index, the checksums of three files and the lists of frames.
+constexpr std::uint64_t kMemoryPerChangedPage = 40;
 
 std::uint64_t offset_of_page(std::uint32_t number) {
   return (std::uint64_t{number} - 1) * kPageBytes;
@@ -69,6 +71,12 @@ Status Overlay::write(std::uint64_t offset, std::string_view bytes) {
       (pages_written() - layer.zeroed) * kPageWeight + layer.zeroed * kZeroPageWeight;
   if (pages_written_max_ != 0 && weight > pages_written_max_ * kPageWeight)
     return fail(Errc::over_quota, "database or disk is full");
+  if (const std::uint64_t most = memory_bytes_max_ / kMemoryPerChangedPage; pages_written() > most)
+    return fail(Errc::over_quota,
+                "the write changes more than " + std::to_string(most) + " pages (" +
+                    std::to_string(most * kPageBytes >> 20U) +
+                    " MiB), which is the limit for the leader's memory; split the write, "
+                    "or give the nodes more memory");
   return {};
 }
 

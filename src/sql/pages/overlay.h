@@ -35,6 +35,8 @@ class Overlay final : public env::File {
   // zeros, which a deletion leaves, take no space in the temporary file or the log, and count for
   // less.
   void limit_pages_written(std::uint64_t pages) { pages_written_max_ = pages; }
+  // So is one that a node would need more than this much memory to commit and apply.
+  void limit_memory(std::uint64_t bytes) { memory_bytes_max_ = bytes; }
 
   // A page as it is now, and as it was before the top layer.
   Status read_page(std::uint32_t number, Page& page) { return read(layers_.size(), number, page); }
@@ -76,6 +78,7 @@ class Overlay final : public env::File {
   const Term term_;
   const std::size_t memory_pages_;
   std::uint64_t pages_written_max_ = 0;
+  std::uint64_t memory_bytes_max_ = UINT64_MAX;
   std::deque<Layer> layers_;  // Never empty.
 };
 

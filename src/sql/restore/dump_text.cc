@@ -130,6 +130,7 @@ Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_
                                      " is nested too deeply: " + deep->reason +
                                      ". Nothing was executed");
     completeness.add(*statement, reader.line());
+    facts.deferred_keys.add(*statement);
     if (is_first) facts.starts_with_disallowed_pragma = is_disallowed_pragma(statement->text);
     facts.edits_schema = facts.edits_schema || statement->edits_schema();
   }
@@ -143,9 +144,13 @@ bool DumpReader::is_skipped(const ScriptStatement& statement) {
     owes_analyze_ = true;
     return true;
   }
-  // Newer shells write CREATE TABLE IF NOT EXISTS sqlite_sequence.
+  if (creates) {
+    std::array<std::string_view, InternalTables::kTokens> first;
+    Tokens tokens(statement.text);
+    for (std::string_view& token : first) token = tokens.next();
+    return internal_tables_.is_created_by(first);
+  }
   return (statement.has(0, "pragma") && statement.has(1, "writable_schema")) ||
-         (creates && statement.has(1, "table") && statement.has(5, "sqlite_sequence")) ||
          (empties_sequence(statement) && !has_autoincrement_ && facts_.is_dump);
 }
 

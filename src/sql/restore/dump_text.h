@@ -6,6 +6,8 @@
 #include <optional>
 #include <string>
 
+#include "base/text/internal_tables.h"
+#include "sql/restore/deferred_keys.h"
 #include "sql/restore/statement_reader.h"
 
 namespace lockstep::sql {
@@ -16,6 +18,7 @@ struct DumpFacts {
   // It creates virtual tables by inserting into the schema table, which no request may do.
   bool edits_schema = false;
   bool starts_with_disallowed_pragma = false;
+  DeferredKeys deferred_keys = {};
 };
 
 // Errc::invalid, naming the cause: StatementReader refuses the file, it has no statement, one is
@@ -25,7 +28,8 @@ Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_
 
 // Returns the statements of a checked file, with these changes:
 // - Rows of sqlite_stat1 and sqlite_stat4 give way to one ANALYZE.
-// - `PRAGMA writable_schema` is left out.
+// - `PRAGMA writable_schema` is left out, and so is the creation of the tables that SQLite makes
+// itself.
 // - unistr('...'), which sqlite3 3.50 and later writes, becomes a plain literal.
 // - A dump that was converted to CRLF gets its line ends back.
 class DumpReader {
@@ -40,6 +44,7 @@ class DumpReader {
   // What next() returned last, and its place as place_of() formats it.
   [[nodiscard]] const std::optional<ScriptStatement>& current() const { return current_; }
   [[nodiscard]] std::string place() const;
+  [[nodiscard]] std::uint64_t line() const { return reader_.line(); }
 
  private:
   bool is_skipped(const ScriptStatement& statement);
@@ -50,6 +55,7 @@ class DumpReader {
   std::optional<ScriptStatement> current_;
   std::optional<ScriptStatement> held_back_;  // The COMMIT that ANALYZE was put before.
   std::string rewritten_;
+  InternalTables internal_tables_;
   bool owes_analyze_ = false;
   bool has_autoincrement_ = false;
 };

@@ -1,6 +1,7 @@
 #include "sql/statistics/normalizer.h"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <cstring>
 #include <initializer_list>
@@ -180,8 +181,8 @@ const char* after_list(const char* at) {
 class NormalizerPass {
  public:
   // The byte before `out` is a space.
-  NormalizerPass(const char* sql, std::string_view names, char* out)
-      : in_(sql), names_(names), begin_(out), out_(out) {}
+  NormalizerPass(const char* sql, std::string_view names, char* out, std::size_t capacity)
+      : in_(sql), names_(names), capacity_(capacity), begin_(out), out_(out) {}
 
   std::string_view run() {
     while (*in_ != '\0') take_token();
@@ -189,6 +190,7 @@ class NormalizerPass {
     if (is_cut_) out_ = std::ranges::copy(kCut, out_).out;
     return {begin_, out_};
   }
+  [[nodiscard]] bool is_cut() const { return is_cut_; }
 
  private:
   enum class Place : std::uint8_t {
@@ -231,8 +233,7 @@ class NormalizerPass {
 
   // Appends `text`, and goes on reading at `next`.
   void put(std::string_view text, const char* next) {
-    if (text.size() + kCut.size() + static_cast<std::size_t>(out_ - begin_) >
-        Normalizer::kBytesMax) {
+    if (text.size() + kCut.size() + static_cast<std::size_t>(out_ - begin_) > capacity_) {
       is_cut_ = true;
       in_ = "";
       return;
@@ -375,6 +376,7 @@ class NormalizerPass {
 
   const char* in_;
   const std::string_view names_;
+  const std::size_t capacity_;
   char* const begin_;
   char* out_;
   Place place_ = Place::start;
@@ -387,8 +389,11 @@ class NormalizerPass {
 
 // Inlining the whole pass keeps its state in registers.
 [[gnu::flatten]] std::string_view Normalizer::normalize(const char* sql, std::string_view names) {
-  buffer_[0] = ' ';
-  return NormalizerPass(sql, names, buffer_.data() + 1).run();
+  for (;; buffer_.resize(std::min(4 * buffer_.size(), kBytesMax))) {
+    NormalizerPass pass(sql, names, buffer_.data() + 1, buffer_.size() - 1);
+    const std::string_view text = pass.run();
+    if (!pass.is_cut() || buffer_.size() == kBytesMax) return text;
+  }
 }
 
 }  // namespace lockstep::sql

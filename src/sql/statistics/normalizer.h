@@ -5,8 +5,8 @@
 // virtual tables are hidden too. docs/reference/statement-statistics.md has examples.
 #pragma once
 
-#include <array>
 #include <cstddef>
+#include <string>
 #include <string_view>
 
 namespace lockstep::sql {
@@ -14,7 +14,7 @@ namespace lockstep::sql {
 class Normalizer {
  public:
   // A longer text ends with "..." after the last token that fits.
-  static constexpr std::size_t kBytesMax = 4096;
+  static constexpr std::size_t kBytesMax = 256U << 10U;
 
   // `sql` may be any text, and ends with a NUL. The result is valid until the next call.
   //
@@ -24,7 +24,7 @@ class Normalizer {
   std::string_view normalize(const char* sql, std::string_view names = {});
 
  private:
-  std::array<char, kBytesMax + 1> buffer_{};
+  std::string buffer_ = std::string(4096, ' ');  // It grows when a text needs that.
 };
 
 }  // namespace lockstep::sql

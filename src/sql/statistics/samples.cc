@@ -2,6 +2,7 @@
 
 #include "base/bugs.h"
 #include "base/hash.h"
+#include "base/text/shortened_sql.h"
 
 namespace lockstep::sql {
 namespace {
@@ -12,6 +13,7 @@ constexpr std::uint64_t kRunWork = 50;
 constexpr std::uint64_t kChangedRowWork = 10;
 // A request that alternates between up to this many statements needs one sample for each.
 constexpr std::size_t kSamplesSearched = 8;
+constexpr std::size_t kShapeBytesMax = 4096;
 
 }  // namespace
 
@@ -20,7 +22,8 @@ ShapePtr SampleBuffer::shape_of(const char* sql, std::string_view names) {
   const std::uint64_t id = hash64(text);
   ShapePtr& recent = recent_shapes_[id % recent_shapes_.size()];
   if (recent == nullptr || recent->id != id)
-    recent = std::make_shared<const StatementShape>(StatementShape{id, std::string(text)});
+    recent = std::make_shared<const StatementShape>(
+        StatementShape{id, shortened_sql(text, kShapeBytesMax)});
   return recent;
 }
 

@@ -20,7 +20,7 @@ namespace lockstep::sql {
 
 // A normalized statement. Prepared statements, samples and the statistics share it across threads.
 struct StatementShape {
-  std::uint64_t id = 0;  // The hash of the text.
+  std::uint64_t id = 0;  // The hash of the text before it was shortened.
   std::string text;
 };
 using ShapePtr = std::shared_ptr<const StatementShape>;

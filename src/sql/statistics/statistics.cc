@@ -10,6 +10,7 @@
 #include "base/duration.h"
 #include "base/hash.h"
 #include "base/instruments.h"
+#include "base/text/shortened_sql.h"
 
 namespace lockstep::sql {
 namespace {
@@ -113,15 +114,13 @@ void StatementStatistics::reset() {
 }
 
 void StatementStatistics::log_slow(const StatementShape& shape, const StatementFigures& figures) {
-  const std::string_view text = shape.text;
-  log_.write(
-      LogLevel::warning, "slow",
-      fmt::format("statement {}: calls {}, time {}, writer {}, idle {}, rows {}, full scans "
-                  "{}, scan steps {}, pages {}, conflicts {}: {}{}",
-                  hex_of(shape.id), figures.calls, to_string(figures.time),
-                  to_string(figures.writer_time), to_string(figures.idle_time), figures.rows,
-                  figures.full_scans, figures.scan_steps, figures.pages(), figures.conflicts,
-                  text.substr(0, kLoggedTextBytes), text.size() > kLoggedTextBytes ? "..." : ""));
+  log_.write(LogLevel::warning, "slow",
+             fmt::format("statement {}: calls {}, time {}, writer {}, idle {}, rows {}, full scans "
+                         "{}, scan steps {}, pages {}, conflicts {}: {}",
+                         hex_of(shape.id), figures.calls, to_string(figures.time),
+                         to_string(figures.writer_time), to_string(figures.idle_time), figures.rows,
+                         figures.full_scans, figures.scan_steps, figures.pages(), figures.conflicts,
+                         shortened_sql(shape.text, kLoggedTextBytes)));
 }
 
 }  // namespace lockstep::sql

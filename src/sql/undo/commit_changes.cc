@@ -126,6 +126,7 @@ class ChangeSelector {
             return static_cast<std::uint64_t>(sqlite3_column_int64(row, position++));
           };
           const std::uint64_t in_both = next();
+          kept_keys_[after.name] = in_both;
           add(ChangeKind::inserted, rows_after - in_both);
           add(ChangeKind::deleted, rows_before - in_both);
           for (const std::string& column : after.columns) add(ChangeKind::updated, next(), column);
@@ -231,7 +232,9 @@ class ChangeSelector {
       if (change.table != after.name || !change.is_selected) continue;
       if (change.kind == ChangeKind::inserted) table.has_inserts = true;
       if (change.kind == ChangeKind::deleted) table.has_deletes = true;
-      if (change.kind == ChangeKind::updated) table.updated.push_back(change.column);
+      if (change.kind != ChangeKind::updated) continue;
+      table.updated.push_back(change.column);
+      if (2 * change.rows > kept_keys_.at(after.name)) table.updates_most_rows = true;
     }
     return table;
   }
@@ -240,6 +243,7 @@ class ChangeSelector {
   const CommitShapes& shapes_;
   const CommitReversal& request_;
   ReversalPlan& plan_;
+  std::map<std::string, std::uint64_t> kept_keys_;  // By table: those before and after the commit.
   std::set<std::string> irreversible_;  // The changed tables whose rows cannot be matched.
 };
 

@@ -10,6 +10,7 @@
 #include "base/bugs.h"
 #include "sql/undo/commit_changes.h"
 #include "sql/undo/full_text.h"
+#include "sql/undo/reversal_advice.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
 
@@ -46,14 +47,17 @@ class ReversalPlanner {
       TRY(files_.run(rows.judge()));
     }
     TRY(add_checks());
+    TRY(skip_refilled_rows());
     TRY(settle());
     for (const Rows& rows : tables_) {
-      TRY_ASSIGN(const bool is_reverted, rows.report(files_, plan_));
+      TRY_ASSIGN(const bool is_reverted, rows.report(files_, request_, plan_));
       if (is_reverted) reverted_.push_back(&rows);
+      TRY(count_conflicts(rows));
     }
+    plan_.split_triggers = find_split_triggers(shapes_.present, plan_);
     if (!reverted_.empty()) TRY(check_unlinked_mirrors());
-    plan_.has_script = !reverted_.empty() && (request_.may_skip_rows || plan_.skipped.empty());
-    if (plan_.has_script) TRY(write_script(put));
+    plan_.has_script = !reverted_.empty() && (request_.may_skip_rows || plan_.skipped == 0);
+    if (plan_.has_script && put) TRY(write_script(put));
     return std::move(plan_);
   }
 
@@ -115,6 +119,73 @@ class ReversalPlanner {
     checks_.push_back({parents, std::move(query), Rank::relation, Verdict::referenced});
   }
 
+  // The queries for the references to the updated rows, with `only_later` those since the commit.
+  [[nodiscard]] Rows::Statements references_to(const Rows& rows, bool only_later) const {
+    Rows::Statements queries;
+    for (const auto& [name, child] : shapes_.present.tables)
+      for (const ForeignKey& key : child.foreign_keys)
+        if (shapes_.present.table(key.parent) == &rows.table())
+          queries.push_back(
+              rows.referred_updates(child, key, only_later ? shapes_.after.table(name) : nullptr));
+    return queries;
+  }
+
+  Status skip_refilled_rows() {
+    if (request_.selection.kinds.contains(ChangeKind::updated) ||
+        LOCKSTEP_BUG(undo_takes_refill_for_update))
+      return {};
+    for (const Rows& rows : tables_) {
+      const TableShape& table = rows.table();
+      if (!rows.changes().updates_most_rows) continue;
+      const std::size_t columns = rows.changes().updated.size();
+      const bool is_suspect = columns > 1 || columns + table.key.size() == table.columns.size();
+      if (is_suspect) suspects_.push_back(&rows);
+      bool is_referred_to = false;
+      for (const std::string& query : references_to(rows, true)) {
+        TRY_ASSIGN(const auto ids, ids_of(query));
+        is_referred_to = is_referred_to || !ids.empty();
+        if (is_suspect) TRY(rows.set_verdict(files_, ids, Verdict::refilled));
+      }
+      if (is_referred_to && !is_suspect)
+        plan_.notes.push_back(
+            fmt::format("later rows refer to reverted rows of {}. That is harmless after an "
+                        "UPDATE, but not if the commit emptied and refilled the table",
+                        name_in_quotes(table.name)));
+    }
+    return {};
+  }
+
+  // The cluster cannot tell which references are later ones, so it compares their number.
+  Status require_same_references(RestoreScript& script) {
+    for (const Rows* const rows : suspects_) {
+      for (const std::string& query : references_to(*rows, false)) {
+        TRY_ASSIGN(const std::uint64_t count, files_.count("SELECT count(*) FROM (" + query + ')'));
+        script.require(fmt::format("(SELECT count(*) FROM ({}))<={}", query, count));
+      }
+    }
+    return {};
+  }
+
+  Status count_conflicts(const Rows& rows) {
+    if (!plan_.incomplete_tables.contains(rows.table().name)) return {};
+    for (CommitChange& change : plan_.changes) {
+      if (change.table != rows.table().name || !change.is_selected || change.column.empty())
+        continue;
+      TRY_ASSIGN(change.conflicts,
+                 files_.count("SELECT count(*) FROM (" + rows.conflicts_in(change.column) + ')'));
+    }
+    return {};
+  }
+
+  Result<std::vector<std::int64_t>> ids_of(const std::string& query) {
+    std::vector<std::int64_t> ids;
+    TRY(files_.each_row(query, [&ids](sqlite3_stmt* row) {
+      ids.push_back(sqlite3_column_int64(row, 0));
+      return Status();
+    }));
+    return ids;
+  }
+
   Status add_mirror(const Rows& table, const Rows& mirror) {
     TRY_ASSIGN(const bool has_own_rowids, finds_any(mirror.without_counterpart(table)));
     mirrors_.push_back({.table = &table, .mirror = &mirror, .shares_rowids = !has_own_rowids});
@@ -156,11 +227,7 @@ class ReversalPlanner {
     for (const Rank rank : {Rank::update, Rank::move, Rank::insert, Rank::relation}) {
       for (const Check& check : checks_) {
         if (check.rank != rank) continue;
-        std::vector<std::int64_t> ids;
-        TRY(files_.each_row(check.query, [&ids](sqlite3_stmt* row) {
-          ids.push_back(sqlite3_column_int64(row, 0));
-          return Status();
-        }));
+        TRY_ASSIGN(auto ids, ids_of(check.query));
         if (!ids.empty()) objections.emplace_back(&check, std::move(ids));
       }
       if (!objections.empty()) break;
@@ -204,6 +271,7 @@ class ReversalPlanner {
     for (const Mirror& each : mirrors_)
       for (const Rows* const rows : {each.table, each.mirror})
         if (!each.shares_rowids) require_none(rows->rows_from(Verdict::already_back));
+    TRY(require_same_references(script));
     for (const std::string& statement : preparations_) script.add(statement);
     for (const Rows* const rows : reverted_) {
       auto triggers = triggers_of(shapes_.present, rows->table());
@@ -248,11 +316,18 @@ class ReversalPlanner {
   CommitShapes shapes_;
   std::vector<Rows> tables_;           // The other members point into it once it is complete.
   std::vector<const Rows*> reverted_;  // The tables that have a row to revert.
+  std::vector<const Rows*> suspects_;  // The tables that the commit may have refilled.
   std::vector<Check> checks_;
   Rows::Statements preparations_;  // Of the checks.
   std::vector<Mirror> mirrors_;
   ReversalPlan plan_;
 };
+
+// Without `put` it writes no script.
+Result<ReversalPlan> plan_reversal(const CommitReversal& request, const RestoreScript::Put& put) {
+  TRY_ASSIGN(const auto files, LocalFiles::open(request.present, request.progress));
+  return ReversalPlanner(*files, request).run(put);
+}
 
 }  // namespace
 
@@ -263,8 +338,16 @@ const char* to_string(ChangeKind kind) {
 
 Result<ReversalPlan> plan_commit_reversal(const CommitReversal& request,
                                           const std::function<Status(std::string_view)>& put) {
-  TRY_ASSIGN(const auto files, LocalFiles::open(request.present, request.progress));
-  return ReversalPlanner(*files, request).run(put);
+  TRY_ASSIGN(ReversalPlan plan, plan_reversal(request, put));
+  const std::optional<ChangeSelection> selection = without_conflicts(request.selection, plan);
+  if (request.may_skip_rows || !selection) return plan;
+  CommitReversal narrower = request;
+  narrower.selection = *selection;
+  narrower.on_skipped = nullptr;
+  const Result<ReversalPlan> trial = plan_reversal(narrower, nullptr);
+  if (trial && (trial->has_script || LOCKSTEP_BUG(undo_advice_unchecked)))
+    plan.alternative = {.selection = *selection, .changes = trial->changes};
+  return plan;
 }
 
 }  // namespace lockstep::sql

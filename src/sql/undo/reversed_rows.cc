@@ -31,13 +31,15 @@ constexpr Tunable<std::size_t> kBytesPerStatement{"undo_bytes_per_statement", 64
 constexpr std::size_t kShownValueBytes = 100;
 
 // By Verdict, from `changed` on.
-constexpr std::array kSkipReasons = {"a later write has changed it",
-                                     "a later write has deleted it",
-                                     "another row has its key",
-                                     "it would violate a UNIQUE or CHECK constraint",
-                                     "another row refers to it",
-                                     "its parent row does not exist",
-                                     "its counterpart in a table or index is skipped"};
+constexpr std::array kSkipReasons = {
+    "a later write has changed it",
+    "a later write has deleted it",
+    "another row has its key",
+    "it would violate a UNIQUE or CHECK constraint",
+    "another row refers to it",
+    "its parent row does not exist",
+    "its counterpart in a table or index is skipped",
+    "it may be a new row under an old key, and a later row refers to it"};
 
 int code_of(auto value) {
   return static_cast<int>(value);
@@ -321,6 +323,29 @@ ReversedRows::ReferenceCheck ReversedRows::references(const TableShape& child,
           table().path, match(), refers_to(key, "c", "t"))};
 }
 
+std::string ReversedRows::referred_updates(const TableShape& child, const ForeignKey& key,
+                                           const TableShape* earlier) const {
+  const std::string same = earlier == nullptr ? "" : same_row(*earlier, child, "a", "c");
+  const std::string is_later =
+      same.empty() || shared_columns(key.from, earlier->columns) != key.from
+          ? "1"
+          : fmt::format("NOT EXISTS(SELECT 1 FROM {} a WHERE {} AND {})", earlier->path, same,
+                        same_values(key.from, "a", "c"));
+  return fmt::format(R"(SELECT u."~id" FROM {} c CROSS JOIN {} t CROSS JOIN {} u WHERE {} AND {} )"
+                     R"(AND u."~verdict"=0 AND u."~step" IN ({},{}) AND {})",
+                     child.path, table().path, rows_, refers_to(key, "c", "t"),
+                     same_row(table(), table(), "u", "+t"), code_of(Step::update),
+                     code_of(Step::move), is_later);
+}
+
+std::string ReversedRows::conflicts_in(const std::string& column) const {
+  return rows_where(fmt::format(R"(u."~verdict"={} AND u."~step"={} AND NOT {} AND )"
+                                "EXISTS(SELECT 1 FROM {} t WHERE {} AND NOT {})",
+                                code_of(Verdict::changed), code_of(Step::update),
+                                is_untouched(column), table().path, match(),
+                                identical("t." + column, "u." + cell("new", column))));
+}
+
 std::string ReversedRows::without_counterpart(const ReversedRows& other) const {
   return rows_where(
       fmt::format("({} IN (SELECT {} FROM {} u)) IS NOT 1", rowid(), other.rowid(), other.rows_));
@@ -352,10 +377,13 @@ Status ReversedRows::set_moved(LocalFiles& files, const std::vector<std::int64_t
   return update_rows(files, ids, fmt::format(R"("~step"={})", code_of(Step::move)));
 }
 
-Result<bool> ReversedRows::report(LocalFiles& files, ReversalPlan& plan) const {
+Result<bool> ReversedRows::report(LocalFiles& files, const CommitReversal& request,
+                                  ReversalPlan& plan) const {
   const ColumnNames key = table().key.empty() ? identity() : table().key;
   TableDifference reverted{.name = table().name};
+  std::size_t number = 0;
   const auto add_row = [&](sqlite3_stmt* row) {
+    ++number;
     const auto step = static_cast<Step>(sqlite3_column_int(row, 0));
     const int verdict = sqlite3_column_int(row, 1);
     if (verdict == code_of(Verdict::revert))
@@ -364,17 +392,21 @@ Result<bool> ReversedRows::report(LocalFiles& files, ReversalPlan& plan) const {
                                 : reverted.changed);
     if (verdict == code_of(Verdict::already_back)) ++plan.already_back;
     if (verdict < code_of(Verdict::changed)) return Status();
+    ++plan.skipped;
+    plan.incomplete_tables.insert(table().name);
+    if (verdict == code_of(Verdict::refilled)) plan.refilled_tables.insert(table().name);
+    if (!request.on_skipped) return Status();
     ColumnNames values;
     for (const std::string& column : key)
       values.push_back(column + '=' + shown_value(row, static_cast<int>(values.size()) + 2));
-    plan.skipped.push_back(
+    return request.on_skipped(
         {.table = table().name,
          .key = column_list("", values),
          .kind = step == Step::remove   ? ChangeKind::inserted
                  : step == Step::insert ? ChangeKind::deleted
                                         : ChangeKind::updated,
-         .reason = kSkipReasons.at(static_cast<std::size_t>(verdict - code_of(Verdict::changed)))});
-    return Status();
+         .reason = kSkipReasons.at(static_cast<std::size_t>(verdict - code_of(Verdict::changed))),
+         .number = number});
   };
   TRY(files.each_row(fmt::format(R"(SELECT "~step","~verdict",{} FROM {} ORDER BY "~id")",
                                  column_list("", key), rows_),

@@ -23,6 +23,7 @@ struct CommitTable {
   bool has_inserts = false;
   bool has_deletes = false;
   ColumnNames updated = {};
+  bool updates_most_rows = false;  // Of those that it had both before and after the commit.
 };
 
 // A condition that two SQL expressions have the same type and value. It needs no function of ours.
@@ -41,6 +42,7 @@ class ReversedRows {
     referenced,
     no_parent,
     mirror_skipped,
+    refilled,
   };
   using Statements = std::vector<std::string>;
 
@@ -84,13 +86,20 @@ class ReversedRows {
   [[nodiscard]] std::string without_counterpart(const ReversedRows& other) const;
   [[nodiscard]] std::string with_skipped_counterpart(const ReversedRows& other) const;
 
+  // Before apply(): each row whose update is to be reverted, once for each row that refers to it.
+  // References that `earlier` has too are left out, unless it is null.
+  [[nodiscard]] std::string referred_updates(const TableShape& child, const ForeignKey& key,
+                                             const TableShape* earlier) const;
+  // The skipped rows in which a later write has changed the updated `column`.
+  [[nodiscard]] std::string conflicts_in(const std::string& column) const;
+
   // These work on the copy.
   Status set_verdict(LocalFiles& files, const std::vector<std::int64_t>& ids,
                      Verdict verdict) const;
   Status set_moved(LocalFiles& files, const std::vector<std::int64_t>& ids) const;
   // Adds the rows to revert, the skipped ones and those that are back already to `plan`. Returns
   // whether there is a row to revert.
-  Result<bool> report(LocalFiles& files, ReversalPlan& plan) const;
+  Result<bool> report(LocalFiles& files, const CommitReversal& request, ReversalPlan& plan) const;
   // Writes the statements that fill the TEMP table with the rows to revert.
   Status write(LocalFiles& files, RestoreScript& script) const;
 

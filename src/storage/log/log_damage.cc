@@ -75,7 +75,7 @@ std::string Replayer::how_to_discard() const {
     return goal + "run `dd if=/dev/zero of=" + name +
            " bs=4096 conv=notrunc seek=" + std::to_string(newest.used_bytes / kBlockBytes) +
            " count=" + std::to_string(((end->offset - newest.used_bytes) / kBlockBytes) + 1) +
-           "` in the data directory";
+           " && rm -f " + std::string(kCommitMarkName) + "` in the data directory";
   // The segment's header also proves that its first batch was complete.
   if (out_.segments.size() == 1) return "";
   return goal + "delete the file " + name + " and force a recovery with raft/peers.json";
@@ -121,7 +121,15 @@ bool Replayer::begin_later_in_segment() {
   // Else a lost entry changed the membership, and nobody but an image says how.
   const bool unchanged = batch.context.membership == at.membership;
   if (unchanged) begin.membership = out_.map.membership_at(out_.map.last().index);
-  const bool lost = !unchanged || (out_.membership_lost && begin.membership.empty());
+  const std::optional<CommitMark>& mark = out_.commit_mark;
+  const bool is_marked = !unchanged && mark && mark->salt == at.header.salt &&
+                         mark->membership_index == batch.context.membership &&
+                         !mark->sole_membership.empty() && !LOCKSTEP_BUG(marked_membership_ignored);
+  if (is_marked) {
+    begin.membership = mark->sole_membership;
+    out_.relies_on_commit_mark = true;
+  }
+  const bool lost = (!unchanged || out_.membership_lost) && begin.membership.empty();
   if (lost && (durable_.membership.empty() || LOCKSTEP_BUG(lost_change_not_covered))) return false;
   at.used_bytes = later->offset;
   at.membership = batch.context.membership;

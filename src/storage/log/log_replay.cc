@@ -22,6 +22,7 @@ Result<Replayed> Replayer::run() {
   files_ = std::move(folder.segments);
   out_.leftovers = std::move(folder.leftovers);
   out_.spares = std::move(folder.spares);
+  TRY_ASSIGN(out_.commit_mark, read_commit_mark(disk_));
   Status done = read_segments();
   if (done) done = finish();
   if (!done && done.error().code == Errc::corrupt)
@@ -55,8 +56,8 @@ Status Replayer::finish() {
   return check_tail();
 }
 
-// An unreadable block after the last batch held the end mark, or a batch whose mark is lost too. A
-// cluster member treats it as torn. A single node has the only copy, so its operator decides.
+// An unreadable block after the last batch held the end mark, or a batch whose mark is lost too.
+// The node may have acknowledged that batch, so it must not vote without it.
 Status Replayer::check_tail() const {
   if (!out_.tail || !out_.tail->unreadable) return {};
   const auto& recovered = out_.recovered;
@@ -66,12 +67,17 @@ Status Replayer::check_tail() const {
   if (out_.membership_lost && recovered.memberships.empty()) {
     TRY_ASSIGN(members, raft::decode_membership(durable_.membership));
   }
-  if (members.voter_count() > 1) return {};
-  return corrupt("the disk cannot read this block, which may hold the newest writes. " +
-                 archive_advice() +
-                 ". To discard the writes and start anyway, run: dd if=/dev/zero bs=4096 count=1 "
-                 "conv=notrunc seek=" +
-                 std::to_string(out_.tail->offset / kBlockBytes) + " of=THIS_FILE");
+  const bool has_peers = members.voter_count() > 1;
+  if (has_peers && LOCKSTEP_BUG(unreadable_log_end_cut)) return {};
+  const std::string advice =
+      has_peers ? ". Remove this node from the cluster, and let it join with an empty data "
+                  "directory. Only if the others cannot form a quorum, and at the risk of losing "
+                  "acknowledged writes, run: "
+                : ". " + archive_advice() + ". To discard the writes and start anyway, run: ";
+  return corrupt("the disk cannot read this block, which may hold the newest writes" + advice +
+                 "dd if=/dev/zero bs=4096 count=1 conv=notrunc seek=" +
+                 std::to_string(out_.tail->offset / kBlockBytes) +
+                 " of=THIS_FILE, and delete the file " + std::string(kCommitMarkName));
 }
 
 const SegmentHeader* Replayer::next_header() const {
@@ -326,10 +332,7 @@ void report_tail(LogSink& log, const Replayed& replayed) {
   const Tail& tail = *replayed.tail;
   const std::string where = " at the end of the Raft log (" + name + ", offset " +
                             std::to_string(tail.offset) + "), which now ends at index " + last;
-  if (tail.unreadable)
-    log.write(LogLevel::warning, "storage",
-              "discarding an unreadable block" + where + ". Check the disk");
-  else if (tail.torn)
+  if (tail.torn)
     log.write(LogLevel::warning, "storage",
               "discarding an incomplete write" + where + ": " + tail.reason +
                   ". This is normal after a crash or power loss during a write");

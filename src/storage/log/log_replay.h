@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "env/disk.h"
 #include "raft/core.h"
+#include "storage/log/commit_mark.h"
 #include "storage/log/log_map.h"
 #include "storage/log/raft_log.h"
 #include "storage/log/segment.h"
@@ -64,6 +65,10 @@ struct Replayed {
   // The log begins after damage, and no batch follows. Only the block at its end shows where it
   // begins, so that block must not be overwritten: the log has to continue in a new segment.
   bool ends_at_damage = false;
+  std::optional<CommitMark> commit_mark;
+  // Only that mark has the membership at the log's base, and the next mark may not. So the log has
+  // to begin anew.
+  bool relies_on_commit_mark = false;
 };
 
 // `durable`: LogOptions. Damage is part of the answer. Errc::invalid: a newer version.

@@ -83,6 +83,10 @@ Result<RaftLog::Opened> RaftLog::open(env::Disk& disk, const LogOptions& options
   RaftLog& log = *opened.log;
   if (replayed.membership_lost) {
     TRY(log.begin_at_image(options.durable, opened.recovered));
+  } else if (replayed.relies_on_commit_mark) {
+    const raft::Position base = opened.recovered.base;
+    TRY(log.begin_at_image({base.index, base.term, encoded(opened.recovered.base_membership)},
+                           opened.recovered));
   } else if (replayed.ends_at_damage) {
     TRY(log.reset(opened.recovered.base, opened.recovered.base_membership));
   } else if (!replayed.has_end_mark) {

@@ -7,7 +7,11 @@
 
 #include <array>
 #include <filesystem>
+#include <fstream>
+#include <sstream>
+#include <thread>
 
+#include "host/os/file_mapping.h"
 #include "tests/host/support/world.h"
 
 namespace lockstep::host {
@@ -202,6 +206,44 @@ TEST_F(PosixDiskTest, a_full_device_is_no_space) {
   auto file = dev.open("full", OpenMode::existing);
   if (!file) GTEST_SKIP() << file.error().text;
   EXPECT_EQ((*file)->write(0, "x").error().code, Errc::no_space);
+}
+
+TEST_F(PosixDiskTest, any_range_read_afresh_has_the_unsynced_bytes) {
+  const auto disk = open_folder();
+  const auto file = disk->open("a", OpenMode::create).value();
+  std::string bytes;
+  while (bytes.size() < 10'000) bytes += std::to_string(bytes.size());
+  ASSERT_TRUE(file->write(0, bytes));
+  ASSERT_TRUE(disk->remove("a"));
+  for (const std::size_t offset : {0U, 1U, 4095U, 4096U, 9'000U, 11'000U, 20'000U})
+    for (const std::size_t length : {0U, 1U, 4096U, 20'000U}) {
+      std::string got(length, '?');
+      got.resize(file->read_afresh(offset, got).value());
+      EXPECT_EQ(got, bytes.substr(std::min(offset, bytes.size()), length)) << offset;
+    }
+}
+
+TEST_F(PosixDiskTest, a_mapped_file_may_shrink_and_grow_under_its_readers) {
+  const auto disk = open_folder();
+  disk->map_pages(1);
+  const auto writer = disk->open("db.sqlite", OpenMode::create).value();
+  const auto last_page = [&] {
+    std::string page(4096, '?');
+    std::thread([&] {
+      is_serving_read() = true;
+      page.resize(disk->open("db.sqlite", OpenMode::existing).value()->read(65'536, page).value());
+    }).join();
+    return page;
+  };
+  for (const char letter : {'a', 'b', 'c'}) {
+    ASSERT_TRUE(writer->write(65'536, std::string(4096, letter)));
+    EXPECT_EQ(last_page(), std::string(4096, letter));
+    ASSERT_TRUE(writer->truncate(4096));
+    EXPECT_EQ(last_page(), "");
+  }
+  std::ostringstream maps;
+  maps << std::ifstream("/proc/self/maps").rdbuf();
+  EXPECT_TRUE(maps.str().contains(folder_.path() + "/data/db.sqlite"));
 }
 
 }  // namespace THIS_FILE

@@ -17,7 +17,7 @@ Resources limited_to(std::uint64_t memory_mib, std::uint64_t millicpus) {
 
 TEST(Resources, a_limit_above_the_machine_has_no_effect) {
   EXPECT_EQ(resources_json(limited_to(9000, 100'000)),
-            R"({"concurrent_reads":8,"cpu_source":"machine","memory_bytes":8589934592,)"
+            R"({"concurrent_reads":32,"cpu_source":"machine","memory_bytes":8589934592,)"
             R"("memory_source":"machine","millicpus":64000})");
 }
 

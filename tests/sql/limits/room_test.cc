@@ -105,5 +105,18 @@ TEST(Executor, leaves_requests_for_later_once_errors_or_columns_take_much) {
 INSTANTIATE_TEST_SUITE_P(Stories, Room, testing::ValuesIn(stories()),
                          [](const auto& story) { return std::string(story.param.name); });
 
+TEST(WriteMemory, a_write_of_too_many_pages_is_undone_and_names_the_limit) {
+  Rig rig({.write_memory_bytes = 10'240});
+  rig.run({"CREATE TABLE t(b)"});
+  for (int half = 0; half < 2; ++half) rig.run({"INSERT INTO t VALUES(randomblob(800000))"});
+  for (const char* sql : {"UPDATE t SET b = randomblob(800000)", "DELETE FROM t", "VACUUM"}) {
+    const auto before = rig.content();
+    const std::string shown = rig.run({sql});
+    EXPECT_TRUE(shown.contains("256 pages (1 MiB), which is the limit for the leader's memory"))
+        << shown;
+    EXPECT_EQ(rig.content(), before);
+  }
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -113,5 +113,40 @@ TEST(ScriptLoader, a_dump_beyond_the_disk_quota_changes_nothing) {
   EXPECT_EQ(load(rig, dump), "(100,1)");
 }
 
+TEST(ScriptLoader, the_output_of_dot_schema_loads_in_both_forms) {
+  constexpr char kSchema[] = R"(CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT);
+CREATE TABLE sqlite_sequence(name,seq);
+CREATE TABLE sqlite_stat1(tbl,idx,stat);
+CREATE VIRTUAL TABLE s USING fts5(body)
+/* s(body) */;
+CREATE TABLE IF NOT EXISTS 's_data'(id INTEGER PRIMARY KEY, block BLOB);
+CREATE TABLE last(v);)";
+  for (const auto form : {wire::LoadForm::script, wire::LoadForm::replacing_script}) {
+    Rig rig;
+    const std::string shown = load(rig, kSchema, form);
+    EXPECT_EQ(rig.query({"SELECT count(*) AS n FROM t, s, last"}), "n [] 0") << shown;
+  }
+}
+
+TEST(ScriptLoader, an_export_that_defers_its_keys_loads_whole_or_not_at_all) {
+  const std::string text =
+      "PRAGMA defer_foreign_keys=TRUE;\nCREATE TABLE child(p REFERENCES parent(id));\n"
+      "INSERT INTO child VALUES(1);\nCREATE TABLE parent(id INTEGER PRIMARY KEY);\n";
+  Rig rig({.foreign_keys = true});
+  const std::string refusal = load(rig, text);
+  EXPECT_TRUE(refusal.contains("nothing was loaded")) << refusal;
+  EXPECT_EQ(rig.query({"SELECT p FROM child"}), "?!no such table: child");
+  load(rig, text + "INSERT INTO parent VALUES(1);");
+  EXPECT_EQ(rig.query({"SELECT p FROM child, parent"}), "p [] 1");
+  EXPECT_TRUE(rig.run({"INSERT INTO child VALUES(2)"}).contains("FOREIGN KEY"));
+}
+
+TEST(ScriptLoader, a_load_that_stops_says_what_it_kept) {
+  Rig rig;
+  EXPECT_FALSE(load(rig, "BEGIN;\nCREATE TABLE a(v);\nwrong;\nCOMMIT;").contains("were kept"));
+  EXPECT_TRUE(load(rig, "CREATE TABLE a(v);\nwrong;").contains("were kept"));
+  EXPECT_EQ(rig.query({"SELECT count(*) AS n FROM a"}), "n [] 0");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

@@ -57,6 +57,11 @@ class CommitReversalTest : public testing::Test {
     PlainSqlite(request.present)
         .exec(fmt::format("PRAGMA schema_version={}",
                           std::stoi(rows("PRAGMA schema_version")) - own_tables));
+    skipped_rows.clear();
+    request.on_skipped = [this](const SkippedRow& row) {
+      skipped_rows += fmt::format("{} {}: {}; ", row.table, row.key, row.reason);
+      return Status();
+    };
     std::string script;
     auto planned = plan_commit_reversal(request, [&script](std::string_view piece) {
       script += piece;
@@ -75,18 +80,14 @@ class CommitReversalTest : public testing::Test {
     const std::size_t types = shown.find("] ");
     return types != std::string::npos ? shown.substr(types + 2) : shown.ends_with(']') ? "" : shown;
   }
-  [[nodiscard]] std::string skipped() const {
-    std::string text;
-    for (const SkippedRow& row : plan.skipped)
-      text += fmt::format("{} {}: {}; ", row.table, row.key, row.reason);
-    return text;
-  }
+  [[nodiscard]] const std::string& skipped() const { return skipped_rows; }
 
   Rig rig;
   std::string folder;
   CommitReversal request{.before = {}, .after = {}, .present = {}, .may_skip_rows = true};
   ReversalPlan plan;
   int undos = 0;
+  std::string skipped_rows;
 };
 
 constexpr char kCustomers[] = R"(
@@ -120,6 +121,41 @@ TEST_F(CommitReversalTest, a_row_is_skipped_whole_and_only_with_consent) {
   request.may_skip_rows = true;
   ASSERT_EQ(undo(kCustomers, mistake, later), "");
   EXPECT_EQ(rows("SELECT plan, spent FROM c"), "'FREE',1 / 'silver',0");
+}
+
+TEST_F(CommitReversalTest, a_refusal_suggests_the_columns_without_a_conflict) {
+  const char* const mistake = "UPDATE c SET plan = 'free', spent = 1";
+  const char* const later = "UPDATE c SET spent = 2 WHERE id < 3";
+  request.may_skip_rows = false;
+  ASSERT_EQ(undo(kCustomers, mistake, later), "no script");
+  ASSERT_TRUE(plan.alternative);
+  request.selection = plan.alternative->selection;
+  EXPECT_EQ(request.selection.columns, std::vector<std::string>{"c.plan"});
+  ASSERT_EQ(undo(kCustomers, mistake, later), "");
+  EXPECT_EQ(rows("SELECT plan, spent FROM c"), "'gold',2 / 'silver',2 / 'gold',1");
+}
+
+TEST_F(CommitReversalTest, a_total_that_a_trigger_maintains_is_never_suggested_for_leaving_out) {
+  const char* const setup =
+      "CREATE TABLE a(total); INSERT INTO a VALUES(3); CREATE TABLE p(cents);"
+      "INSERT INTO p VALUES(1), (2); CREATE TRIGGER t AFTER DELETE ON p BEGIN "
+      "UPDATE a SET total = total - old.cents; END";
+  request.may_skip_rows = false;
+  ASSERT_EQ(undo(setup, "DELETE FROM p", "UPDATE a SET total = total + 7"), "no script");
+  EXPECT_FALSE(plan.alternative);
+  EXPECT_EQ(plan.split_triggers, (decltype(plan.split_triggers){{"p", "a"}}));
+}
+
+TEST_F(CommitReversalTest, a_refilled_row_with_a_later_reference_needs_a_confirmation) {
+  const char* const mistake = "UPDATE c SET plan = 'free', seat = seat + 10";
+  const char* const order = "INSERT INTO o VALUES(3, 3)";
+  request.may_skip_rows = false;
+  EXPECT_EQ(undo(kCustomers, mistake, ""), "");
+  EXPECT_EQ(undo(kCustomers, mistake, order), "no script");
+  EXPECT_EQ(plan.skipped, 1U);
+  EXPECT_TRUE(undo(kCustomers, mistake, "", order).contains(kChangedSincePreview));
+  request.selection.kinds = {ChangeKind::updated};
+  EXPECT_EQ(undo(kCustomers, mistake, order), "");
 }
 
 TEST_F(CommitReversalTest, the_cluster_checks_the_cells_again) {

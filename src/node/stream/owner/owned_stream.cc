@@ -232,7 +232,8 @@ void OwnedStream::fail_transaction(const StreamError& why) {
 
 void OwnedStream::release_snapshot() {
   CHECK(work_ != Work::read);
-  if (snapshot_) services_.snapshots.give_back(*std::exchange(snapshot_, std::nullopt));
+  if (snapshot_)
+    services_.snapshots.give_back(*std::exchange(snapshot_, std::nullopt), services_.now());
 }
 
 bool OwnedStream::needs_leader() const {

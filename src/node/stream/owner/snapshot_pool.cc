@@ -11,6 +11,9 @@ namespace {
 // Longer than a drain of the WAL.
 constexpr Tunable<Duration> kHeldTimeMax{"read_snapshot_wait", seconds(3)};
 constexpr Tunable<std::size_t> kSpareSnapshotsMax{"spare_read_snapshots", 16};
+constexpr Tunable<Duration> kSpareSnapshotTime{"spare_read_snapshot_time", seconds(10)};
+// Closing a connection with a large schema blocks the event loop for a moment.
+constexpr int kSnapshotsClosedAtOnce = 4;
 
 }  // namespace
 
@@ -18,16 +21,25 @@ std::optional<StreamSnapshot> SnapshotPool::take() {
   if (taken_ >= limit_) return std::nullopt;
   ++taken_;
   if (spare_.empty()) return StreamSnapshot{std::make_unique<sql::ReadSnapshot>()};
-  StreamSnapshot snapshot{std::move(spare_.back())};
+  StreamSnapshot snapshot{std::move(spare_.back().connection)};
   spare_.pop_back();
   return snapshot;
 }
 
-void SnapshotPool::give_back(StreamSnapshot snapshot) {
+void SnapshotPool::give_back(StreamSnapshot snapshot, TimePoint now) {
   CHECK(taken_ > 0 && snapshot.connection != nullptr);
   --taken_;
   snapshot.connection->end();
-  if (spare_.size() < kSpareSnapshotsMax()) spare_.push_back(std::move(snapshot.connection));
+  spare_.push_back({std::move(snapshot.connection), now});
+}
+
+bool SnapshotPool::close_unused(TimePoint now) {
+  for (int closed = 0; spare_.size() > kSpareSnapshotsMax(); ++closed) {
+    if (closed == kSnapshotsClosedAtOnce || now - spare_.front().since < kSpareSnapshotTime())
+      return true;
+    spare_.erase(spare_.begin());
+  }
+  return false;
 }
 
 void SnapshotPool::wait(Waiter waiter) {

@@ -42,7 +42,10 @@ class SnapshotPool {
   // Returns nullopt at the limit. The caller must give the snapshot back.
   std::optional<StreamSnapshot> take();
   // Precondition: no read is running on the snapshot.
-  void give_back(StreamSnapshot snapshot);
+  void give_back(StreamSnapshot snapshot, TimePoint now);
+  // A new connection has to parse the whole schema, so all are kept for a while. This closes a few
+  // of those that stayed unused, and returns whether it should be called again later.
+  bool close_unused(TimePoint now);
   [[nodiscard]] std::size_t taken() const { return taken_; }
 
   // While the pool is held, a transaction calls wait() before it calls take().
@@ -56,9 +59,14 @@ class SnapshotPool {
   [[nodiscard]] std::size_t waiting() const { return waiters_.size(); }
 
  private:
+  struct Spare {
+    std::unique_ptr<sql::ReadSnapshot> connection;
+    TimePoint since;
+  };
+
   const std::size_t limit_;
   std::size_t taken_ = 0;
-  std::vector<std::unique_ptr<sql::ReadSnapshot>> spare_;
+  std::vector<Spare> spare_;  // The oldest is first.
   bool is_held_ = false;
   std::list<Waiter> waiters_;
 };

@@ -306,7 +306,9 @@ std::optional<Duration> Streams::oldest_snapshot() const {
 
 void Streams::sweep() {
   services_->listing.tick();
-  if (streams_.empty() && !services_->listing.has_reports_due()) return sweeper_.stop();
+  const bool has_surplus = services_->snapshots.close_unused(services_->now());
+  if (streams_.empty() && !has_surplus && !services_->listing.has_reports_due())
+    return sweeper_.stop();
   services_->snapshots.resume_waiters(services_->now());
   std::size_t connections = 0;
   for (auto next = streams_.begin(); next != streams_.end();) {

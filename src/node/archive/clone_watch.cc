@@ -1,0 +1,97 @@
+#include "node/archive/clone_watch.h"
+
+#include <fmt/format.h>
+
+#include <charconv>
+
+#include "base/bugs.h"
+#include "node/common/lineage.h"
+#include "node/consensus/consensus.h"
+
+namespace lockstep::node {
+namespace {
+
+constexpr int kTokenReadPeriods = 5;
+
+struct TokenReading {
+  std::string token;
+  bool is_cloned = false;
+};
+
+}  // namespace
+
+CloneWatch::CloneWatch(ArchiveContext& context)
+    : context_(context),
+      cluster_(to_string(context.cluster())),
+      term_(context.consensus.core().term()),
+      token_(fmt::format("{} {:016x}\n", term_.value, context.rng.next())),
+      job_(context) {}
+
+void CloneWatch::tick() {
+  if (!job_.is_ready() || context_.is_draining) return;
+  if (is_suspicious_ && !proof_)
+    if (const auto at = context_.consensus.propose(raft::EntryKind::noop)) proof_ = at->index;
+  if (is_suspicious_ && (!proof_ || context_.consensus.core().commit() < *proof_)) return;
+  // Followers compare their key files with the token, so it must have the current key.
+  if (written_with_ != context_.keys.current()) return write();
+  if (context_.now() >= read_due_) read();
+}
+
+// The record precedes the token, which makes the other leader look for it.
+void CloneWatch::write() {
+  job_.run(
+      [cluster = cluster_, token = token_,
+       records = is_suspicious_](ArchivePlace& place) -> Result<bool> {
+        if (records) TRY(place.put_mark(cloned_mark(cluster), token));
+        TRY(place.put_mark(leader_mark(cluster), token));
+        return place.has_mark(cloned_mark(cluster));
+      },
+      [this, key = context_.keys.current()](const Result<bool>& is_cloned) {
+        written_with_ = key;
+        read_due_ = context_.now() + kTokenReadPeriods * context_.period();
+        is_suspicious_ = false;
+        proof_.reset();
+        note_record(*is_cloned);
+      });
+}
+
+void CloneWatch::read() {
+  job_.run(
+      [cluster = cluster_, was_cloned = is_cloned_](ArchivePlace& place) -> Result<TokenReading> {
+        TRY_ASSIGN(std::string token, place.read_mark(leader_mark(cluster)));
+        TRY_ASSIGN(const bool is_cloned, was_cloned ? place.has_mark(cloned_mark(cluster)) : false);
+        return TokenReading{.token = std::move(token), .is_cloned = is_cloned};
+      },
+      [this](const Result<TokenReading>& found) {
+        read_due_ = context_.now() + kTokenReadPeriods * context_.period();
+        note_record(found->is_cloned);
+        const std::string& token = found->token;
+        if (token == token_ || LOCKSTEP_BUG(clone_of_archive_unnoticed)) return;
+        written_with_.reset();
+        Term other;
+        std::from_chars(token.data(), token.data() + token.size(), other.value);
+        has_seen_other_ = has_seen_other_ || other > Term{};
+        is_suspicious_ =
+            !is_cloned_ && (other >= term_ || LOCKSTEP_BUG(late_upload_taken_for_clone));
+      });
+}
+
+void CloneWatch::note_record(bool exists) {
+  const bool existed = std::exchange(is_cloned_, exists);
+  if (exists && !existed) context_.log(LogLevel::warning, warning());
+  if (exists && has_seen_other_ && !std::exchange(has_left_history_, true)) needs_history_ = true;
+  if (exists || !existed) return;
+  needs_history_ = true;
+  has_seen_other_ = has_left_history_ = false;
+}
+
+std::string CloneWatch::warning() const {
+  const ArchiveTarget& target = context_.target;
+  return fmt::format(
+      "two clusters with the ID {} have archived to {} at the same time, so one runs on a copy of "
+      "the other's disks. A restore must name the history, and nothing expires. Stop the copy, and "
+      "then delete the objects of its history (archive.history in its /status) and {}",
+      cluster_, target.workers.describe(target.prefix), cloned_mark(cluster_));
+}
+
+}  // namespace lockstep::node
