@@ -107,8 +107,9 @@ as_if_elsewhere() { chrt --idle --pid 0 "$BASHPID"; }
 # field NAME: of what lockstep-bench printed to $work/bench.json.
 field() { sed -n "s/.*\"$1\":\([0-9.]*\).*/\1/p" "$work/bench.json"; }
 
-# Memory of a node in KiB: what is resident now, the most since reset_peak.
+# Memory of a node in KiB: what is resident now, the same without mapped files, the most since reset_peak.
 resident() { sed -n 's/^VmRSS:[^0-9]*\([0-9]*\).*/\1/p' "/proc/${pid_of[$1]}/status"; }
+anonymous() { sed -n 's/^RssAnon:[^0-9]*\([0-9]*\).*/\1/p' "/proc/${pid_of[$1]}/status"; }
 peak() { sed -n 's/^VmHWM:[^0-9]*\([0-9]*\).*/\1/p' "/proc/${pid_of[$1]}/status"; }
 reset_peak() { echo 5 >"/proc/${pid_of[$1]}/clear_refs"; }
 mib() { calc "$1 / 1024"; }

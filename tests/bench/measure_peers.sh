@@ -118,6 +118,43 @@ sample_point_reads() {
     "$(calc "100 * ($(thread_nanoseconds "${1}1" loop) - $raft_thread) / ($(thread_nanoseconds "${1}1" '.*') - $all)")"
 }
 
+create_items() {
+  timed "$1" execute 'CREATE TABLE items(id INTEGER PRIMARY KEY, owner INT, name, email, price REAL, created, state, note)' \
+    "$(numbers 1200) INSERT INTO items SELECT i, i * 7, 'name of ' || i, 'user' || i || '@example.com', i / 4.0, \
+'2026-01-01 10:00:00.123456', 'active', 'a note of some length about item ' || i FROM n"
+}
+# sample_pages SYSTEM ROWS OPTION...
+sample_pages() {
+  local before
+  before=$(thread_nanoseconds "${1}1" loop)
+  sample_rate "$1" 64 --work read --sql "SELECT * FROM items WHERE id >= ? LIMIT $2" "${@:3}"
+  [[ $1 == rqlite ]] ||
+    sample "$1" "raft_thread" "$(calc "($(thread_nanoseconds "${1}1" loop) - $before) / 1000 / $(field requests)")"
+}
+
+# A node with two CPUs uses no I/O thread for small requests unless it is told to.
+compare_with_io_thread() {
+  local system size own_systems=(lockstep ${previous:+previous})
+  for system in "${own_systems[@]}"; do
+    stop "${system}1" TERM
+    server=${server_of[$system]} serve "${system}1" -http-threads 1
+    await_ready "${system}1"
+  done
+  in_turns own_systems sample_point_reads
+  compare "The same readers with \`-http-threads 1\` (reads/s)" rate
+  compare "Server CPU time for such a read (µs)" cpu
+  compare "The Raft thread's share of that time (%)" share
+  for system in "${sql_systems[@]}"; do create_items "$system"; done
+  for size in 20 100; do
+    in_turns sql_systems sample_pages $size
+    compare "64 readers of pages of $size rows, with that flag (pages/s)" rate
+    compare "The Raft thread's time for such a page (µs)" raft_thread
+  done
+  in_turns own_systems sample_pages 100 --hrana
+  compare "The pages of 100 rows through Hrana (pages/s)" rate
+  compare "The Raft thread's time for such a page (µs)" raft_thread
+}
+
 # Every round starts from the same 100,000 keys.
 sample_random_keys() {
   timed "$1" execute 'DROP TABLE IF EXISTS tokens' 'CREATE TABLE tokens(id INTEGER PRIMARY KEY, token TEXT UNIQUE)' \
@@ -162,24 +199,15 @@ compare_requests() {
   compare "64 point readers at level none (reads/s)" rate
   compare "Server CPU time for such a read (µs)" cpu
   compare "The Raft thread's share of that time (%)" share
-  # A node with two CPUs uses no I/O thread for small requests unless it is told to.
-  stop lockstep1 TERM
-  serve lockstep1 -http-threads 1
-  await_ready lockstep1
-  # shellcheck disable=SC2034  # in_turns reads it by name.
-  local only_lockstep=(lockstep)
-  in_turns only_lockstep sample_point_reads
-  compare "The same readers with \`-http-threads 1\` (reads/s)" rate
-  compare "Server CPU time for such a read (µs)" cpu
-  compare "The Raft thread's share of that time (%)" share
+  compare_with_io_thread
   start_systems 3
   in_turns systems sample_rate 64
   compare "64 writers, three nodes (writes/s)" rate
   in_turns systems sample_one_writer
   compare "One writer, three nodes (p50, µs)" p50
   compare "One writer, three nodes (p99, µs)" p99
-  for system in "${systems[@]}"; do sample "$system" memory "$(mib "$(resident "${system}1")")"; done
-  compare "Resident memory of the leader after that load (MiB)" memory
+  for system in "${systems[@]}"; do sample "$system" memory "$(mib "$(anonymous "${system}1")")"; done
+  compare "Anonymous memory of the leader after that load (MiB)" memory
   in_turns sql_systems sample_random_keys
   compare "64 writers of random unique keys, three nodes (writes/s)" rate
   in_turns sql_systems sample_rate 64 --work mixed --rows $((2000 * megabytes))

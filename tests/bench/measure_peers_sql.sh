@@ -34,9 +34,12 @@ await_quiet() {
 
 # sample_sql SYSTEM KEY ENDPOINT SQL...
 sample_sql() {
+  local before writer='execute\|loop' # An idle event loop runs the writer's jobs itself.
   await_quiet
+  before=$(thread_nanoseconds "${1}1" "$writer")
   timed "$1" "${@:3}"
   sample "$1" "$2" "$took_ms"
+  [[ $1 == rqlite ]] || sample "$1" "$2-cpu" $((($(thread_nanoseconds "${1}1" "$writer") - before) / 1000000 + 1))
 }
 
 # print_speed TITLE KEY: prints a table row.
@@ -47,7 +50,7 @@ print_speed() {
   printf '| %s | %s |' "$1" "$(rounded "$ours")"
   for system in "${sql_systems[@]:1}"; do
     take_median "$system" "$2"
-    printf ' %s | %s |' "$(rounded "$value")" "$(calc "$value / $ours" 2)"
+    printf ' %s | %s |' "${value:+$(rounded "$value")}" "${value:+$(calc "$value / $ours" 2)}"
   done
   printf '\n'
 }
@@ -125,6 +128,10 @@ compare_sql() {
   printf '|---|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
   start_systems 1
   compare_large_writes "one node" compare_everyday_sql
+  print_speed "The writer's CPU time for that bulk insert" insert-cpu
+  print_speed "The writer's CPU time for that \`UPDATE\`" update-cpu
+  print_speed "The writer's CPU time for that rebuild" rebuild-cpu
+  print_speed "The writer's CPU time for that \`VACUUM\`" vacuum-cpu
   start_systems 3
   compare_large_writes "three nodes"
 }

@@ -65,6 +65,7 @@ plain_writes_beside_previous() {
 
 row_transactions() {
   serve_three
+  execute a "[\"$(printf 'CREATE TABLE unused%s(id INTEGER PRIMARY KEY, name TEXT UNIQUE, price REAL);' {1..200})\"]"
   bench a --work transfer --connections 16 --seconds 2 >/dev/null
   idle_stream_memory
   transfer_latency

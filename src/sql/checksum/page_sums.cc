@@ -92,6 +92,13 @@ std::unique_ptr<env::File> PageSums::guard(std::unique_ptr<env::File> main) {
   return std::make_unique<Guarded>(*this, std::move(main));
 }
 
+// One checksum stands for two hashes, because 0 means that it is unknown.
+std::optional<std::uint64_t> PageSums::hash_of(std::uint32_t page) {
+  const std::uint64_t sum = sums_.get(page);
+  if (sum == SumTable::kUnknown || sum == known_sum(SumTable::kUnknown)) return std::nullopt;
+  return sum;
+}
+
 Status PageSums::scrub(env::File& main, std::uint32_t first_page, std::uint32_t pages) {
   CHECK(first_page > 0);
   constexpr Tunable<std::uint32_t> kPagesPerRead{"scrub_pages_per_read", 64};

@@ -12,6 +12,7 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -36,6 +37,9 @@ class PageSums {
   // with Errc::io if a sync of the file has failed before); pages whose sums are not known pass.
   // Reads on any lane; the rest on the checkpointing lane. This object outlives the file.
   std::unique_ptr<env::File> guard(std::unique_ptr<env::File> main);
+
+  // The page_hash() of a page of the main file, if it is known. Any lane.
+  std::optional<std::uint64_t> hash_of(std::uint32_t page);
 
   // A main file stands there, of so many pages, and nothing is known of them. Before any other
   // call.

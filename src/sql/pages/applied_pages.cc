@@ -1,4 +1,5 @@
 #include "sql/pages/applied_pages.h"
+#include "sql/checksum/page_sums.h"
 
 #include <algorithm>
 #include <array>
@@ -27,6 +28,14 @@ Status AppliedPages::read_in(Term term, std::uint32_t number, Page& page) {
   return read_cached(number, page, executor_buffers_);
 }
 
+std::optional<std::uint64_t> AppliedPages::known_hash_in(Term term, std::uint32_t number,
+                                                         PageSums& sums) const {
+  const Held held(lock_);
+  if (state_.term > term || number > state_.pages || frame_map_.frame_of(number) != 0)
+    return std::nullopt;
+  return sums.hash_of(number);
+}
+
 Status AppliedPages::read(std::uint32_t number, Page& page) {
   const Held held(lock_);
   return read_cached(number, page, applier_buffers_);
@@ -47,7 +56,8 @@ Status AppliedPages::read_cached(std::uint32_t number, Page& page, Buffers& buff
     page = *slot.page;
   } else {
     TRY(read_from_files(number, page, buffers));
-    remember(number, page);
+    const ReadAhead& source = frame_map_.frame_of(number) != 0 ? buffers.wal : buffers.main;
+    if (!source.is_scanning()) remember(number, page);
   }
   return {};
 }

@@ -16,6 +16,8 @@
 
 namespace lockstep::sql {
 
+class PageSums;
+
 // The database after its last committed transaction.
 struct PageState {
   std::uint32_t pages = 0;
@@ -39,6 +41,9 @@ class AppliedPages {
   // For the executor of `term`. Errc::not_leader: an entry of a later term has been applied, so the
   // page may not fit the ones that the executor has read before.
   Status read_in(Term term, std::uint32_t number, Page& page);
+  // The hash of what read_in() would give, if the checksums of the main file have it.
+  [[nodiscard]] std::optional<std::uint64_t> known_hash_in(Term term, std::uint32_t number,
+                                                           PageSums& sums) const;
 
   // The rest is for the holder of the writer lock.
   // A page beyond the end of the database reads as zeros.

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "sql/util/file_header.h"
+#include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
 namespace {
@@ -56,6 +57,15 @@ Result<std::size_t> Overlay::read(std::uint64_t offset, std::span<char> into) {
   TRY(read_page(number, page));
   if (number == 1) page[kJournalAt] = page[kJournalAt + 1] = kRollbackJournalMode;
   return bytes_of(page).copy(into.data(), into.size(), offset % kPageBytes);
+}
+
+Result<std::uint64_t> Overlay::old_page_hash(std::uint32_t number) {
+  if (layers_.size() == 1) {
+    if (const auto known = applied_.known_hash_in(term_, number, files_.page_sums())) return *known;
+  }
+  Page page;
+  TRY(read_old_page(number, page));
+  return page_hash(number, page);
 }
 
 Status Overlay::write(std::uint64_t offset, std::string_view bytes) {

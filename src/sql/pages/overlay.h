@@ -43,6 +43,7 @@ class Overlay final : public env::File {
   Status read_old_page(std::uint32_t number, Page& page) {
     return read(layers_.size() - 1, number, page);
   }
+  Result<std::uint64_t> old_page_hash(std::uint32_t number);
   // The first page after `number` that the top layer may have changed.
   [[nodiscard]] std::optional<std::uint32_t> next_changed(std::uint32_t number) const;
   // Zeroes the freelist leaves in the top layer. SQLite does not restore them in a rollback, so

@@ -11,11 +11,11 @@ std::optional<std::uint32_t> Sealer::next() const {
 
 Status Sealer::fill(wire::PageEntryWriter& entry, const Limits& limits) {
   std::size_t reads = 0;
-  for (Page page; digest_.pages > overlay_.pages(); --digest_.pages) {
+  for (; digest_.pages > overlay_.pages(); --digest_.pages) {
     if (++reads > limits.pages_read) return {};
     if (digest_.pages == kLockPage) continue;
-    TRY(overlay_.read_old_page(digest_.pages, page));
-    digest_.hash -= page_hash(digest_.pages, page);
+    TRY_ASSIGN(const std::uint64_t hash, overlay_.old_page_hash(digest_.pages));
+    digest_.hash -= hash;
   }
   while (const auto number = next()) {
     done_ = *number;

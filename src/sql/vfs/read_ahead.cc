@@ -16,7 +16,8 @@ Result<std::size_t> ReadAhead::read(env::File& file, std::uint64_t offset, std::
   const std::uint64_t end = offset + into.size();
   const bool goes_on = offset >= last_end_ && offset - last_end_ <= kGapMax;
   const bool goes_back = end == last_begin_;
-  in_row_ = (goes_back || goes_on ? in_row_ : 0) + into.size();
+  // The rollback journal reads a page again when a scan changes it.
+  if (offset != last_begin_) in_row_ = (goes_back || goes_on ? in_row_ : 0) + into.size();
   last_begin_ = offset;
   last_end_ = end;
   if (offset < begin_ || end > begin_ + bytes_.size()) {

@@ -16,6 +16,8 @@ class ReadAhead {
   // Nothing is read ahead beyond the offset `limit`.
   Result<std::size_t> read(env::File& file, std::uint64_t offset, std::span<char> into,
                            std::uint64_t limit = UINT64_MAX);
+  // Whether the last read has continued a long run.
+  [[nodiscard]] bool is_scanning() const { return in_row_ >= std::uint64_t{32} << 10U; }
   // The file changes.
   void forget();
 

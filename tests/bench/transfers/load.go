@@ -36,6 +36,22 @@ func generatedKey() string {
 	return "INTEGER PRIMARY KEY"
 }
 
+// forUpdate makes a query lock its rows, without which READ COMMITTED would lose updates.
+func forUpdate(query string) string {
+	if isPostgres() {
+		return query + " FOR UPDATE"
+	}
+	return query
+}
+
+// addUnusedTables gives the schema the size of an application's, which each new connection must parse.
+func addUnusedTables(db *sql.DB) {
+	for n := range 200 {
+		execute(db, fmt.Sprintf("CREATE TABLE IF NOT EXISTS unused%d(id INTEGER PRIMARY KEY, owner INTEGER NOT NULL, "+
+			"name VARCHAR(100) UNIQUE, state VARCHAR(20) DEFAULT 'new', price REAL, created TIMESTAMP)", n))
+	}
+}
+
 // connect fills the pool, so that the run does not include the start of PostgreSQL's backends.
 func connect(db *sql.DB) {
 	for range *clients {
@@ -46,13 +62,9 @@ func connect(db *sql.DB) {
 	}
 }
 
-// transact runs the steps in a serializable transaction. It pauses before each, and before COMMIT.
+// transact runs the steps at the default isolation level. It pauses before each, and before COMMIT.
 func transact(db *sql.DB, steps ...func(*sql.Tx) error) error {
-	var options sql.TxOptions
-	if isPostgres() {
-		options.Isolation = sql.LevelSerializable
-	}
-	tx, err := db.BeginTx(context.Background(), &options)
+	tx, err := db.Begin()
 	if err != nil {
 		return err
 	}
@@ -107,6 +119,7 @@ func runClient(work workload, phase *atomic.Int32) (result tally) {
 // measure runs the clients for -duration after a warm-up, and then verifies the tables.
 func measure(db *sql.DB, work workload) figures {
 	execute(db, "DROP TABLE IF EXISTS events", "CREATE TABLE events(id "+generatedKey()+", name TEXT)")
+	addUnusedTables(db)
 	connect(db)
 	var phase atomic.Int32
 	var group sync.WaitGroup

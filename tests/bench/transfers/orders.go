@@ -28,8 +28,7 @@ type shop struct {
 	take, addOrder, addItems, addAudit, readItems string
 }
 
-// newShop runs no ANALYZE. With statistics of such small tables PostgreSQL would scan them, and at
-// the serializable level a scan conflicts with every writer of the table.
+// newShop runs no ANALYZE. With statistics of such small tables PostgreSQL would scan them.
 func newShop() *shop {
 	if !isPostgres() {
 		*url += "?foreign_keys=on" // PostgreSQL always enforces them.

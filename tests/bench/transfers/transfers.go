@@ -20,7 +20,7 @@ type bank struct {
 func newBank() *bank {
 	b := &bank{
 		db:     open(),
-		read:   dialect("SELECT balance FROM accounts WHERE id = ?"),
+		read:   dialect(forUpdate("SELECT balance FROM accounts WHERE id = ?")),
 		write:  dialect("UPDATE accounts SET balance = ? WHERE id = ?"),
 		record: dialect("INSERT INTO history(source, target) VALUES(?, ?) RETURNING id"),
 	}
@@ -31,14 +31,15 @@ func newBank() *bank {
 		"CREATE INDEX history_source ON history(source)",
 		fmt.Sprintf("INSERT INTO accounts WITH RECURSIVE k(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM k WHERE i < %d) "+
 			"SELECT i, %d, 'owner number ' || i FROM k", *accounts, initialBalance),
-		"ANALYZE")
+		"ANALYZE accounts")
 	return b
 }
 
 func (b *bank) next() func() error {
 	from := 1 + rand.IntN(*accounts)
 	to := 1 + (from+rand.IntN(*accounts-1))%*accounts
-	return func() error { return b.transfer(from, to) }
+	// Locks that are taken in one order cannot deadlock.
+	return func() error { return b.transfer(min(from, to), max(from, to)) }
 }
 
 func (b *bank) transfer(from, to int) error {
