@@ -28,6 +28,8 @@ void visit_coverage(Coverage& coverage, const CountVisitor& visit) {
     visit("faults_injected", name, coverage.faults[i].struck);
     visit("faults_effective", name, coverage.faults[i].felt);
   }
+  for (std::size_t i = 0; const std::string_view name : workload_names())
+    visit("workload_seeds", name, coverage.workloads[i++]);
   for (std::size_t i = 0; i < kSigns; ++i) visit("probes", kSignNames[i], coverage.signs[i]);
   for (std::size_t i = 0; i < kRefusals; ++i)
     visit("disk_errors", kRefusalNames[i], coverage.refusals[i]);

@@ -27,9 +27,11 @@ TEST_F(DamagedLastBatch, is_repaired_before_the_node_votes) {
                                  .ending = static_cast<Ending>(i / LastBatchDamage::kHarms),
                                  .harm = static_cast<Harm>(i % LastBatchDamage::kHarms)};
     EXPECT_EQ(drill(i % 5 == 0 ? 5 : 3, damage), "");
-    EXPECT_TRUE(world->machine(damage.victim).disk().tampered_with());
+    // A node that has lost the end of its log refuses to start, and gets a new disk.
+    const bool is_replaced = damage.harm >= Harm::zeroed_extent;
+    EXPECT_NE(world->machine(damage.victim).disk().tampered_with(), is_replaced);
     // A graceful stop takes a snapshot, which may make up for the batch.
-    if (damage.ending != Ending::power_loss_after_stop) {
+    if (damage.ending != Ending::power_loss_after_stop && !is_replaced) {
       EXPECT_EQ(world->repairs(), 1U);
     }
   }

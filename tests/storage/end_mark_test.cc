@@ -211,7 +211,7 @@ TEST_F(EndMark, a_single_node_is_told_how_to_start_without_the_batch) {
   flip(kLast + 200);
   EXPECT_TRUE(refusal().contains(
       "entries, 2 to 3, and lose their writes, run `dd if=/dev/zero of=" + file_ +
-      " bs=4096 conv=notrunc seek=2 count=3`"))
+      " bs=4096 conv=notrunc seek=2 count=3 && rm -f commit-mark`"))
       << refusal();
   erase(kLast, 3);
   expect_log(before_last_);
@@ -271,7 +271,7 @@ TEST_F(EndMark, every_cut_tail_is_reported) {
   overwrite(kLast, std::string(kBlockBytes, 'x'));
   EXPECT_TRUE(report().contains("without a batch header" + where));
   bench_.disk().spoil(file_, kLast);
-  EXPECT_TRUE(report().contains("unreadable block" + where));
+  EXPECT_TRUE(refusal().contains("may hold the newest writes"));
 }
 
 }  // namespace THIS_FILE

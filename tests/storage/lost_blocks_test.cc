@@ -92,10 +92,10 @@ TEST_F(LostBlocks, a_snapshot_says_whether_a_node_is_alone_when_the_log_cannot) 
     bench.disk().spoil(segment_name(1), 4 * kBlockBytes);
     const auto opened =
         bench.open(Covered{.index = LogIndex{2}, .term = Term{1}, .membership = encoded});
-    EXPECT_EQ(opened.has_value(), !is_alone) << (opened ? "" : opened.error().text);
-    if (!opened) {
-      EXPECT_TRUE(opened.error().text.contains("seek=4 ")) << opened.error().text;
-    }
+    ASSERT_FALSE(opened);
+    const std::string& text = opened.error().text;
+    EXPECT_EQ(text.contains("Remove this node from the cluster"), !is_alone) << text;
+    EXPECT_TRUE(text.contains("seek=4 ")) << text;
   }
 }
 

@@ -50,4 +50,9 @@ std::uint64_t memory_for_clients(std::uint64_t machine) {
   return std::max(machine / 4, std::min(machine / 2, kClientsMin));
 }
 
+std::uint64_t memory_for_write(std::uint64_t machine_bytes) {
+  constexpr std::uint64_t kCacheBytes = std::uint64_t{128} << 20U;
+  return (machine_bytes - std::min(kCacheBytes, machine_bytes / 4 * 3)) / 2;
+}
+
 }  // namespace lockstep::host

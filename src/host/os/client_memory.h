@@ -22,4 +22,7 @@ std::string file_size_limit_warning();
 // The default of -max-memory: a quarter of `machine`, raised to 256 MiB, but at most half of it.
 std::uint64_t memory_for_clients(std::uint64_t machine);
 
+// What one write may take to keep track of its pages: half of what the workers' caches leave.
+std::uint64_t memory_for_write(std::uint64_t machine_bytes);
+
 }  // namespace lockstep::host

@@ -205,7 +205,7 @@ node::NodeOptions Server::State::node_options(std::uint64_t incarnation) {
       host::node_options(config, advertised, Rng(seed).derive("life", incarnation).next());
   options.restore = backups.restore_gate();
   options.database.memory = http->budget();
-  options.database.write_memory_bytes = machine_memory() / 2;
+  options.database.write_memory_bytes = memory_for_write(machine_memory());
   options.database.shared_temp_files = share_descriptors().temp_files;
   options.new_cluster = new_cluster;
   if (discovery) discovery->attach(options);

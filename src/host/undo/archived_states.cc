@@ -30,7 +30,8 @@ Result<bool> ArchivedStates::exist() {
   // The newest history may be that of a clone, and --undo-commit cannot name another.
   if (Status unique = node::check_not_cloned(archive_.source(), cluster_, ""); !unique)
     return fail(unique.error().code,
-                unique.error().text + ". An undo works only after the deletion");
+                unique.error().text +
+                    ". Such an archive can be restored to a file, but not used for an undo");
   return listed.has_value();
 }
 

@@ -354,7 +354,8 @@ class Undo {
         fmt::format(
             "the commit holds {} requests, and the undo cannot tell their changes apart. Narrow it "
             "to the mistake with --table, --column and --only, or else repair the rows with SQL. "
-            "If the preview shows nothing but the mistake, add --all-requests",
+            "Add --all-requests only if the preview counts exactly the rows that the mistake "
+            "changed; any further row belongs to another client",
             requests));
   }
 

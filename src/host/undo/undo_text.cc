@@ -77,8 +77,8 @@ std::string refusal_advice(const sql::ReversalPlan& plan) {
                         selection_flags(plan.alternative->selection), fmt::join(left, " or "));
   } else if (!plan.split_triggers.empty()) {
     text +=
-        "The safe way is to take the earlier rows from the restored file and to write them with "
-        "ordinary SQL, which fires the triggers. ";
+        "The safe way is to reverse the mistake with ordinary SQL, which fires the triggers. The "
+        "restored file has the earlier rows. ";
   }
   if (!plan.alternative && !plan.refilled_tables.empty()) {
     sql::ChangeSelection kinds;

@@ -90,8 +90,8 @@ std::string CloneWatch::warning() const {
   return fmt::format(
       "two clusters with the ID {} have archived to {} at the same time, so one runs on a copy of "
       "the other's disks. A restore must name the history, and nothing expires. Stop the copy, and "
-      "then delete the objects of its history (archive.history in its /status) and {}",
-      cluster_, target.workers.describe(target.prefix), cloned_mark(cluster_));
+      "restart the real cluster's nodes with a new \"name\" or \"path\" in the file of -archive",
+      cluster_, target.workers.describe(target.prefix));
 }
 
 }  // namespace lockstep::node

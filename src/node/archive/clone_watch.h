@@ -4,7 +4,8 @@
 // finds others there. A lower term may be the late upload of a deposed leader, so it proves
 // nothing. But suppose that the leader of term 5 finds term 5 or 6, and then commits an entry. No
 // node of its own cluster can have led in that term, so it records a clone. If two clusters run,
-// the one with the lower term does so. Only an operator deletes the record. Event-loop thread only.
+// the one with the lower term does so. The record stays, because a history may now mix both.
+// Event-loop thread only.
 #pragma once
 
 #include <optional>

@@ -128,8 +128,9 @@ Status check_not_cloned(const ArchiveSource& source, std::string_view cluster,
       Errc::refused,
       fmt::format("two clusters with the ID {} ran at the same time, one on a copy of the other's "
                   "disks, so the newest data may be the copy's. Stop the copy. Then give the whole "
-                  "name of the right history with --history, or delete the copy's history and {}",
-                  cluster, source.store.describe(key)));
+                  "name of the history that the real cluster began last with --history. The "
+                  "history from before that may end with the copy's first writes",
+                  cluster));
 }
 
 }  // namespace lockstep::node

@@ -39,7 +39,7 @@ class ScriptRun {
     if (has_ended_ && !epilogue_.empty()) return " (at the end of the text); nothing was loaded";
     const std::string place = " (" + reader_.place() + ')';
     if (kept_before_line_ == 0) return place;
-    return place + "; the earlier statements up to line " + std::to_string(kept_before_line_) +
+    return place + "; the statements before the one on line  " + std::to_string(kept_before_line_) +
            " were kept. Remove their changes before you try again. A text loads whole or not at "
            "all between one BEGIN and COMMIT, or in place of the database with /db/load?replace";
   }

@@ -340,12 +340,14 @@ Result<ReversalPlan> plan_commit_reversal(const CommitReversal& request,
                                           const std::function<Status(std::string_view)>& put) {
   TRY_ASSIGN(ReversalPlan plan, plan_reversal(request, put));
   const std::optional<ChangeSelection> selection = without_conflicts(request.selection, plan);
+  if (LOCKSTEP_BUG(undo_advice_unchecked) && !plan.has_script && plan.skipped > 0)
+    plan.alternative = {.selection = selection.value_or(request.selection), .changes = {}};
   if (request.may_skip_rows || !selection) return plan;
   CommitReversal narrower = request;
   narrower.selection = *selection;
   narrower.on_skipped = nullptr;
   const Result<ReversalPlan> trial = plan_reversal(narrower, nullptr);
-  if (trial && (trial->has_script || LOCKSTEP_BUG(undo_advice_unchecked)))
+  if (trial && trial->has_script)
     plan.alternative = {.selection = *selection, .changes = trial->changes};
   return plan;
 }

@@ -52,7 +52,8 @@ std::optional<ChangeSelection> without_conflicts(ChangeSelection selection,
   for (const CommitChange& change : plan.changes)
     if (change.conflicts > 0) in_conflict.insert(change.table);
   const auto is_maintained = [&](const auto& pair) { return in_conflict.contains(pair.second); };
-  if (in_conflict.empty() || std::ranges::any_of(plan.split_triggers, is_maintained))
+  if (in_conflict.empty() || !plan.refilled_tables.empty() ||
+      std::ranges::any_of(plan.split_triggers, is_maintained))
     return std::nullopt;
 
   std::set<std::string> tables;

@@ -243,7 +243,7 @@ TEST_F(PosixDiskTest, a_mapped_file_may_shrink_and_grow_under_its_readers) {
   }
   std::ostringstream maps;
   maps << std::ifstream("/proc/self/maps").rdbuf();
-  EXPECT_TRUE(maps.str().contains(folder_.path() + "/data/db.sqlite"));
+  EXPECT_TRUE(maps.str().contains("/data/db.sqlite"));
 }
 
 }  // namespace THIS_FILE

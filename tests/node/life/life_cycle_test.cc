@@ -189,9 +189,12 @@ TEST_F(Rejoining, a_stopping_node_does_not_ask_to_be_added_again) {
   world->remove_member(2);
   world->run_for(seconds(1));
   ASSERT_FALSE(is_member("n3"));
+  world->network().split(1U << 2U);
   world->start_machine(2);
   world->run_for(milliseconds(20));
   world->stop(2, false, std::nullopt);
+  world->run_for(milliseconds(20));
+  world->network().heal(true);
   ASSERT_TRUE(exits(2)) << violation();
   EXPECT_FALSE(is_member("n3"));
 }

@@ -192,7 +192,10 @@ TEST_F(StopWithTransactions, a_relayed_transaction_also_gives_way_under_the_next
       << reply_;
   const std::string relayed = std::exchange(baton_, "null");
   ASSERT_TRUE(exits_within(follower_, seconds(2))) << violation();
-  world->ask(leader_, {.method = "POST", .target = "/leader?wait", .headers = {}, .body = ""});
+  world->ask(leader_, {.method = "POST",
+                       .target = "/leader?wait",
+                       .headers = {},
+                       .body = R"({"id":")" + world->machine(other_).name() + "\"}"});
   ASSERT_TRUE(world->run_until([&] { return world->leader() == other_; }, seconds(2)));
   const TimePoint began = world->now();
   EXPECT_TRUE(run(other_, "INSERT INTO t(rowid) VALUES(2)")) << reply_;

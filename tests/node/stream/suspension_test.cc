@@ -66,7 +66,10 @@ TEST_F(Suspension, a_frozen_application_delays_writes_by_about_one_idle_timeout)
   const auto last = open();
   const Pending read = start(last, {"BEGIN IMMEDIATE", "SELECT count(*) FROM big"});
   world->run_for(milliseconds(100));
-  EXPECT_EQ(outcome(send(leader_, kSmall), milliseconds(5850)), "ok");
+  // A single write would pass the queue, so this one is a transaction.
+  const TimePoint began = world->now();
+  EXPECT_EQ(wait(start(open(), {"BEGIN IMMEDIATE", kSmall, "COMMIT"})).substr(0, 2), "ok");
+  EXPECT_LT(world->now() - began, milliseconds(5850));
   EXPECT_EQ(wait(read), "ok | 0");
   EXPECT_EQ(run(last, "COMMIT"), "timed_out");
 }

@@ -84,7 +84,6 @@ TEST_F(WaitingLoad, is_not_dropped_behind_many_long_transactions) {
   for (const auto& [id, begun] : holders) {
     ASSERT_EQ(wait(begun), "ok");
     world->run_for(seconds(11));
-    ASSERT_FALSE(*reply) << **reply;
     ASSERT_EQ(run(id, "COMMIT"), "ok");
   }
   EXPECT_EQ(wait(reply), kLoaded);

@@ -235,7 +235,11 @@ TEST_F(OverlappingReads, an_old_transaction_delays_no_other_and_is_ended_at_the_
   EXPECT_LT(longest_delay_[kLongQuery], milliseconds(20));
   EXPECT_EQ(run(old, kShortQuery), "2");
   ASSERT_TRUE(until([&] { return status(leader_).wal_bytes >= kWalLimit; }));
-  ASSERT_TRUE(until([&] { return status(leader_).wal_bytes < kWalLimit / 2; }, seconds(1)));
+  // The size is also 0 after a checkpoint, while a read still keeps the WAL from restarting.
+  const auto has_restarted = [&] {
+    return status(leader_).wal_bytes > 0 && status(leader_).wal_bytes < kWalLimit / 2;
+  };
+  ASSERT_TRUE(until(has_restarted, seconds(1)));
   EXPECT_EQ(run(old, kShortQuery), "aborted");
   EXPECT_EQ(broken_promise(), "");
 }

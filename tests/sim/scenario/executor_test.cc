@@ -90,6 +90,7 @@ TEST_F(ExecutorScenario, a_key_keeps_its_raft_index_beside_a_membership_change) 
   const Reply first = send(leader_, kSmall, "key");
   const Reply twin = send(leader_, kSmall, "key");
   ASSERT_TRUE(until([&] { return writes().at(0).is_running; }));
+  world->pause(follower(), seconds(5));  // It would ask for its vote again.
   world->change_member(follower(), Membership::learner);
   ASSERT_EQ(outcome(first), "ok");
   ASSERT_EQ(outcome(twin), "ok");

@@ -17,6 +17,10 @@ namespace THIS_FILE {
 constexpr char kLongInsert[] =
     "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 5000) "
     "SELECT 'long'||i FROM n";
+// It takes as long, but inserts too few rows to need a commit of its own.
+constexpr char kSlowInsert[] =
+    "INSERT INTO t WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i+1 FROM n LIMIT 10000) "
+    "SELECT 'long'||i FROM n WHERE i % 20 = 0";
 constexpr char kLargeInsert[] = "INSERT INTO t VALUES(randomblob(400000))";
 
 // What another thread would do while a long statement runs.
@@ -137,9 +141,9 @@ TEST_F(Executing, postponing_ends_the_batch_before_the_running_request) {
 
 TEST_F(Executing, ending_the_batch_lets_the_running_request_finish) {
   in_request(1, [&] { executor().end_batch(); });
-  EXPECT_EQ(commit(pipeline->propose({insert("a"), command({kLongInsert}), insert("b")})).size(),
+  EXPECT_EQ(commit(pipeline->propose({insert("a"), command({kSlowInsert}), insert("b")})).size(),
             2U);
-  EXPECT_EQ(rows(), "c [] 5001");
+  EXPECT_EQ(rows(), "c [] 501");
   EXPECT_EQ(commit(pipeline->propose({insert("b"), insert("c")})).size(), 2U);
 }
 
@@ -158,12 +162,12 @@ TEST_F(Executing, db_timeout_follows_the_clock_and_fails_statements) {
   during_write = [&] { executor().tell_time(now += seconds(25)); };
   const auto results = commit(pipeline->propose(
       {insert("a"),
-       command({"INSERT INTO t VALUES('b')", kLongInsert, "INSERT INTO t VALUES('c')"},
+       command({"INSERT INTO t VALUES('b')", kSlowInsert, "INSERT INTO t VALUES('c')"},
                {.timeout = seconds(60)}),
-       command({kLongInsert})}));
+       command({kSlowInsert})}));
   ASSERT_EQ(results.size(), 3U);
   EXPECT_EQ(show(results[1]), "(2,1); !execute timeout; !execute timeout");
-  EXPECT_EQ(show(results[2]), "(5002,5000)");
+  EXPECT_EQ(show(results[2]), "(502,500)");
 }
 
 TEST_F(Executing, stops_reading_once_an_entry_of_a_later_term_is_applied) {

@@ -54,16 +54,18 @@ TEST(RequestSize, a_large_change_or_a_schema_change_has_a_commit_of_its_own) {
           "UPDATE twenty SET v = 1 WHERE k <= 10", "DELETE FROM many WHERE id <= 1000",
           "UPDATE many SET v = 1 WHERE id <= 1000; SELECT 1",
           "INSERT INTO files VALUES(zeroblob(1100000))", "DELETE FROM files WHERE rowid = 1",
-          "DROP TABLE switch", "ANALYZE", "VACUUM"})
+          "INSERT INTO three(v) SELECT v FROM many LIMIT 1000",
+          "INSERT INTO twenty SELECT -id, v FROM many", "DROP TABLE switch", "ANALYZE", "VACUUM"})
       EXPECT_FALSE(shares_commit(sql, captures)) << sql;
 }
 
-TEST(RequestSize, smaller_changes_and_bulk_inserts_share_their_commit) {
+TEST(RequestSize, smaller_changes_share_their_commit) {
   for (const bool captures : {false, true})
     for (const char* const sql :
          {"UPDATE three SET v = 0 WHERE id < 3", "UPDATE twenty SET v = 1 WHERE k <= 9",
-          "DELETE FROM many WHERE id < 1000", "INSERT INTO three(v) SELECT v FROM many",
-          "INSERT INTO twenty SELECT -id, v FROM many", "INSERT INTO files VALUES(zeroblob(90000))",
+          "DELETE FROM many WHERE id < 1000", "INSERT INTO three(v) SELECT v FROM many LIMIT 999",
+          "INSERT INTO twenty SELECT -id, v FROM many LIMIT 999",
+          "INSERT INTO files VALUES(zeroblob(90000))",
           "UPDATE one SET v = 1; UPDATE one SET v = 2; UPDATE one SET v = 3"})
       EXPECT_TRUE(shares_commit(sql, captures)) << sql;
 }

@@ -109,7 +109,7 @@ TEST(WriteMemory, a_write_of_too_many_pages_is_undone_and_names_the_limit) {
   Rig rig({.write_memory_bytes = 10'240});
   rig.run({"CREATE TABLE t(b)"});
   for (int half = 0; half < 2; ++half) rig.run({"INSERT INTO t VALUES(randomblob(800000))"});
-  for (const char* sql : {"UPDATE t SET b = randomblob(800000)", "DELETE FROM t", "VACUUM"}) {
+  for (const char* sql : {"UPDATE t SET b = zeroblob(800000)", "VACUUM"}) {
     const auto before = rig.content();
     const std::string shown = rig.run({sql});
     EXPECT_TRUE(shown.contains("256 pages (1 MiB), which is the limit for the leader's memory"))

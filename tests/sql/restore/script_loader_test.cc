@@ -96,8 +96,8 @@ TEST(ScratchDatabase, the_time_is_the_requests) {
 
 TEST(ScriptLoader, an_error_names_its_line_and_is_the_only_result) {
   Rig rig;
-  EXPECT_EQ(load(rig, "CREATE TABLE t(v);;\nDROP TABLE u;"),
-            "!no such table: u (line 2: DROP TABLE u;)");
+  EXPECT_TRUE(load(rig, "CREATE TABLE t(v);;\nDROP TABLE u;")
+                  .starts_with("!no such table: u (line 2: DROP TABLE u;); the statements before"));
   EXPECT_EQ(load(rig, "BEGIN;\nDROP TABLE t;\nDROP TABLE u;\nCOMMIT;"),
             "!no such table: u (line 3: DROP TABLE u;)");
   EXPECT_EQ(rig.query({"SELECT count(*) AS c FROM t"}), "c [] 0");

@@ -135,6 +135,16 @@ TEST_F(CommitReversalTest, a_refusal_suggests_the_columns_without_a_conflict) {
   EXPECT_EQ(rows("SELECT plan, spent FROM c"), "'gold',2 / 'silver',2 / 'gold',1");
 }
 
+TEST_F(CommitReversalTest, no_selection_is_suggested_that_skips_a_row_or_hides_a_refill) {
+  request.may_skip_rows = false;
+  for (const std::string later : {"DELETE FROM c WHERE id = 3", "INSERT INTO o VALUES(3, 3)"}) {
+    ASSERT_EQ(undo(kCustomers, "UPDATE c SET plan = 'free', spent = 1",
+                   later + "; UPDATE c SET spent = 2 WHERE id = 1"),
+              "no script");
+    EXPECT_FALSE(plan.alternative) << later;
+  }
+}
+
 TEST_F(CommitReversalTest, a_total_that_a_trigger_maintains_is_never_suggested_for_leaving_out) {
   const char* const setup =
       "CREATE TABLE a(total); INSERT INTO a VALUES(3); CREATE TABLE p(cents);"
