@@ -114,12 +114,14 @@ void run_forgotten_history_drill(const BackupSite& site, Rng rng) {
   if (!drill.add_mark(first, "first") || !drill.wait_for_archive(first)) return;
   shape.flags.restore->history =
       first.archive(*first.leader()).history.substr(0, rng.between(8, 41));
+  // The first base may be later than the write, whose own index then cannot be restored.
+  const LogIndex archived = first.archive(*first.leader()).archived;
   first.stop();
   SideCluster& second = drill.add(shape);
   if (!drill.add_mark(second, "second") || !drill.wait_for_archive(second)) return;
   second.stop();
   if (!expect_recovery(drill, shape, std::nullopt, "with the history of a predecessor")) return;
-  shape.flags.restore->point.index = drill.written(first).back().index;
+  shape.flags.restore->point.index = archived;
   expect_recovery(drill, shape, "mark_first", "with that history and an index");
 }
 

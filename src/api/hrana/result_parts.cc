@@ -41,10 +41,10 @@ bool ResultParts::take(const sql::CommandResult& part, bool goes_on, bool may_se
     if (LOCKSTEP_BUG(streamed_part_dropped)) return true;
   }
   // A connection counts each piece against the memory budget, and one value can exceed that.
-  constexpr std::size_t kPieceBytes = 256U << 10U;
-  if (line.size() <= kPieceBytes) return outlet_->put(std::move(line));
-  for (std::size_t at = 0; at < line.size(); at += kPieceBytes)
-    if (!outlet_->put(line.substr(at, kPieceBytes))) return false;
+  constexpr std::size_t kSentAtOnce = 256U << 10U;
+  if (line.size() <= kSentAtOnce) return outlet_->put(std::move(line));
+  for (std::size_t at = 0; at < line.size(); at += kSentAtOnce)
+    if (!outlet_->put(line.substr(at, kSentAtOnce))) return false;
   return true;
 }
 
