@@ -121,7 +121,8 @@ class Safety(PageTest):
         self.nodes[leader].call("/settings", {"preferred_leaders": [str(leader)]})
         self.open("cluster")
         self.wait(f"/Preferred leaders\\s+{leader}/i.test(document.body.innerText)")
-        self.click("Make leader")
+        self.see("Make leader")
+        self.js("document.querySelector('.members button').click()")
         self.see(f"The cluster prefers node {leader}, and moves leadership back")
         self.picture("preferred")
 
