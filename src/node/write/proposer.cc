@@ -233,8 +233,14 @@ std::optional<Error> Proposer::lacks_room_to_convert(const wire::Room& room) con
 // Only the writes that wait at the end of a hold pass, so they cannot starve the next transaction.
 void Proposer::let_single_writes_pass() {
   if (std::ranges::all_of(queue_, is_hold) || LOCKSTEP_BUG(single_write_waits_in_line)) return;
-  std::ranges::stable_partition(queue_,
-                                [](const Write& write) { return !write.hold || write.goes_first; });
+  std::vector<Write> passed;
+  for (Write& write : std::exchange(queue_, {})) {
+    if (write.hold && !write.goes_first)
+      passed.push_back(std::move(write));
+    else
+      queue_.push_back(std::move(write));
+  }
+  std::ranges::move(passed, std::back_inserter(queue_));
 }
 
 void Proposer::start_batch() {
