@@ -166,7 +166,8 @@ Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Rol
            file),
       functions_(options.asked_chance),
       memory_(options.memory),
-      cache_loan_(memory_.get(), static_cast<std::uint32_t>(options.cache_pages)),
+      cache_loan_(memory_.get(), static_cast<std::uint32_t>(options.cache_pages),
+                  role == Role::reader ? CacheLoan::kReaderMisses : CacheLoan::kWriterMisses),
       refused_before_(refused_allocations()) {
   vfs_.watch_time(options.asked_chance);
 }

@@ -21,12 +21,9 @@ constexpr std::uint32_t kLoanStepDivisor = 4;
 
 bool CacheLoan::is_repeated_miss(std::uint32_t page) {
   if (page - std::exchange(last_page_, page) <= kScanStridePages) return false;
-  if (page >= missed_once_.size()) {
-    missed_once_.resize(std::size_t{page} + 1);
-    missed_twice_.resize(std::size_t{page} + 1);
-  }
-  if (missed_twice_[page]) return true;
-  (missed_once_[page] ? missed_twice_ : missed_once_)[page] = true;
+  if (page >= misses_by_page_.size()) misses_by_page_.resize(std::size_t{page} + 1);
+  if (misses_by_page_[page] == tolerated_misses_) return true;
+  ++misses_by_page_[page];
   return false;
 }
 
@@ -51,8 +48,7 @@ bool CacheLoan::give_back() {
 bool CacheLoan::end() {
   if (std::exchange(misses_, 0) <= own_pages_) return false;
   repeated_misses_ = 0;
-  missed_once_ = std::vector<bool>();
-  missed_twice_ = std::vector<bool>();
+  misses_by_page_ = std::vector<std::uint8_t>();
   return give_back();
 }
 

@@ -14,9 +14,16 @@ namespace lockstep::sql {
 
 class CacheLoan {
  public:
+  // A writer's miss costs system calls. A reader copies the page from a mapping, which is several
+  // times cheaper than the page fault of new memory.
+  static constexpr std::uint8_t kWriterMisses = 2;
+  static constexpr std::uint8_t kReaderMisses = 8;
+
   // `own_pages` is the ordinary size. `budget` outlives the loan; if it is null, nothing is lent.
-  CacheLoan(MemoryBudget* budget, std::uint32_t own_pages)
-      : budget_(budget), own_pages_(own_pages) {}
+  // A page's first `tolerated_misses` do not count as repeated.
+  CacheLoan(MemoryBudget* budget, std::uint32_t own_pages,
+            std::uint8_t tolerated_misses = kWriterMisses)
+      : budget_(budget), own_pages_(own_pages), tolerated_misses_(tolerated_misses) {}
   ~CacheLoan() { end(); }
   CacheLoan(const CacheLoan&) = delete;
   CacheLoan& operator=(const CacheLoan&) = delete;
@@ -34,12 +41,12 @@ class CacheLoan {
 
   MemoryBudget* const budget_;
   const std::uint32_t own_pages_;
+  const std::uint8_t tolerated_misses_;
   std::uint32_t borrowed_pages_ = 0;
   std::uint64_t misses_ = 0;
   std::uint32_t repeated_misses_ = 0;  // In the current window.
   std::uint32_t last_page_ = 0;
-  std::vector<bool> missed_once_;  // By page.
-  std::vector<bool> missed_twice_;
+  std::vector<std::uint8_t> misses_by_page_;
 };
 
 }  // namespace lockstep::sql

@@ -30,6 +30,16 @@ TEST(CacheLoans, do_not_grow_for_scans) {
   EXPECT_EQ(budget.used(), 0U);
 }
 
+TEST(CacheLoans, grow_later_for_a_reader_than_for_a_writer) {
+  MemoryBudget budget(kBudget);
+  CacheLoan reader(&budget, kOwnPages, CacheLoan::kReaderMisses);
+  CacheLoan writer(&budget, kOwnPages, CacheLoan::kWriterMisses);
+  miss_at_random(reader, 8'000);
+  miss_at_random(writer, 8'000);
+  EXPECT_EQ(reader.pages(), kOwnPages);
+  EXPECT_GT(writer.pages(), kOwnPages);
+}
+
 TEST(CacheLoans, take_at_most_a_quarter_of_the_budget_and_return_it) {
   MemoryBudget budget(kBudget);
   CacheLoan loan(&budget, kOwnPages);
