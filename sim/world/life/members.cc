@@ -111,12 +111,14 @@ void World::restart_removed() {
 
 // As long as it is a member that no leader may let in.
 void World::replace_member(std::size_t number) {
-  const Machine& machine = *machines_[number];
+  Machine& machine = *machines_[number];
   const bool admitted = machine.running() && !machine.node().core().membership().members.empty();
   lives_[number].replaced = !admitted;
   if (admitted) lives_[number].unmended = false;
   if (admitted) return trace_.count(Sign::let_in_again);
-  if (const auto led_by = leader()) {
+  // The node may have joined and gone down again since the last call. It is then a new member.
+  const bool has_joined = !machine.running() && admission_on(machine.disk()).index > LogIndex{};
+  if (const auto led_by = leader(); led_by && !has_joined) {
     const raft::Core& core = machines_[*led_by]->node().core();
     const NodeId name{machine.name()};
     const bool holds = core.match_index(name).value_or(LogIndex{}) > LogIndex{};
