@@ -1,5 +1,5 @@
 # Builds every file of a release for a tag such as v0.4.0, and keeps them as the artifact `release`. It publishes nothing.
-# See docs/reference/releases.md.
+# See docs/releases.md.
 name: release
 
 on:

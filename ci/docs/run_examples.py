@@ -4,8 +4,9 @@
 A `json` or `text` block that follows an `sh` block is its expected output, in which "..." matches
 any text and white space is ignored. A block after the line <!-- not run --> is skipped. A block
 after <!-- runs until Ctrl-C --> runs in the background once it has printed "Ctrl-C", and is stopped
-before the block that follows <!-- after Ctrl-C -->. The ports 4001 to 4008 are replaced by free
-ones.
+before the block that follows <!-- after Ctrl-C -->. A block after <!-- file NAME --> is appended to
+that file, and one after <!-- new file NAME --> replaces it. The ports 4001 to 4008 and 4101 to 4108
+are replaced by free ones.
 """
 import argparse
 import contextlib
@@ -24,6 +25,7 @@ sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support"))
 from harness import ROOT, free_port  # noqa: E402
 
 BLOCK = re.compile(r"^((?:<!-- [^\n]* -->\n)*)```(\w*)\n(.*?)^```$", re.M | re.S)
+FILE_MARK = re.compile(r"<!-- (new )?file (\S+) -->")
 TIMEOUT = 240  # seconds, for all examples together
 
 
@@ -36,16 +38,26 @@ class Example:
 
 def with_marks(commands: str, marks: str) -> str:
     if "<!-- runs until Ctrl-C -->" in marks:
-        return (f"{commands.strip()} >~/background.log 2>&1 &\nbackground=$!\n"
+        return (f": >~/background.log\n{commands.strip()} >~/background.log 2>&1 &\n"
+                "background=$!\n"
                 "until grep -qs Ctrl-C ~/background.log; do\n"
                 "kill -0 $background || { cat ~/background.log; exit 1; }; sleep 0.2; done\n")
     if "<!-- after Ctrl-C -->" in marks:
         return f"kill $background; wait $background\n{commands}"
+    if file := FILE_MARK.search(marks):
+        return (f"mkdir -p {Path(file[2]).parent}\n"
+                f"cat {'>' if file[1] else '>>'}{file[2]} <<'END_OF_FILE'\n{commands}END_OF_FILE\n")
     return commands
 
 
+def choose_ports() -> dict[str, str]:
+    firsts = {4001: free_port(8), 4101: free_port(8)}
+    return {str(written + offset): str(free + offset)
+            for written, free in firsts.items() for offset in range(8)}
+
+
 def read_examples(page: Path, ports: dict[str, str]) -> list[Example]:
-    text = re.sub(r"\b400[1-8]\b", lambda port: ports[port[0]], page.read_text())
+    text = re.sub(r"\b4[01]0[1-8]\b", lambda port: ports[port[0]], page.read_text())
     examples: list[Example] = []
     follows_example = False
     for block in BLOCK.finditer(text):
@@ -53,7 +65,7 @@ def read_examples(page: Path, ports: dict[str, str]) -> list[Example]:
         if follows_example and language in ("json", "text"):
             examples[-1].expected = body
         follows_example = language == "sh" and "<!-- not run -->" not in marks
-        if follows_example:
+        if follows_example or FILE_MARK.search(marks):
             line = text.count("\n", 0, block.start()) + 1
             examples.append(Example(f"{page}:{line}", with_marks(body, marks)))
     if not examples:
@@ -66,7 +78,8 @@ def matches(expected: str, output: str) -> bool:
     return re.fullmatch(".*".join(map(re.escape, parts)), "".join(output.split())) is not None
 
 
-def run(examples: list[Example], variables: dict[str, str], scratch: Path) -> int | None:
+def run(examples: list[Example], variables: dict[str, str], scratch: Path,
+        timeout: int) -> int | None:
     """Writes the output of example N to N.out and N.err. Returns None after a timeout."""
     script = "".join(f"{{\n{example.commands}}} >~/{number}.out 2>~/{number}.err\n"
                      for number, example in enumerate(examples))
@@ -74,16 +87,37 @@ def run(examples: list[Example], variables: dict[str, str], scratch: Path) -> in
     shell = subprocess.Popen(["bash", "-ec", script], cwd=scratch, env=environment,
                              stdin=subprocess.DEVNULL, start_new_session=True)
     try:
-        return shell.wait(TIMEOUT)
+        return shell.wait(timeout)
     except subprocess.TimeoutExpired:
         return None
     finally:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(shell.pid, signal.SIGKILL)  # The nodes that the examples started.
         # The nodes of ci/start have process groups of their own.
-        for pid_file in scratch.glob("build/cluster/*.pid"):
+        for pid_file in scratch.glob("**/build/*/node?.pid"):
             with contextlib.suppress(ProcessLookupError):
                 os.kill(int(pid_file.read_text()), signal.SIGKILL)
+
+
+def passes(examples: list[Example], variables: dict[str, str], scratch: Path,
+           timeout: int = TIMEOUT) -> bool:
+    """Runs the examples, and prints those that fail."""
+    exit_code = run(examples, variables, scratch, timeout)
+    started = len(list(scratch.glob("*.out")))
+    failures = 0
+    for number, example in enumerate(examples[:started]):
+        output = (scratch / f"{number}.out").read_text(errors="replace")
+        if exit_code != 0 and number == started - 1:
+            problem = "timed out" if exit_code is None else f"exited with code {exit_code}"
+        elif example.expected is not None and not matches(example.expected, output):
+            problem = f"should print\n{example.expected}but printed"
+        else:
+            continue
+        failures += 1
+        errors = (scratch / f"{number}.err").read_text(errors="replace")
+        print(f"{example.place}: the example {problem}\n{output[:2000]}\n{errors[-500:]}")
+    print(f"run_examples: ran {started} of {len(examples)} examples, {failures} failed")
+    return failures == 0 and exit_code == 0
 
 
 def imitate_checkout(scratch: Path, first_port: int) -> dict[str, str]:
@@ -105,30 +139,14 @@ def main() -> int:
                         help="provide ci/start and build/release, and leave the PATH alone")
     parser.add_argument("page", nargs="+", type=Path)
     options = parser.parse_args()
-    first_port = free_port(8)
-    ports = {str(4001 + offset): str(first_port + offset) for offset in range(8)}
+    ports = choose_ports()
     examples = [example for page in options.page for example in read_examples(page, ports)]
     with tempfile.TemporaryDirectory(prefix="lockstep-docs.", ignore_cleanup_errors=True) as name:
         scratch = Path(name)
         shutil.copytree(ROOT / "docs/examples", scratch / "docs/examples")
-        variables = (imitate_checkout(scratch, first_port) if options.from_checkout else
+        variables = (imitate_checkout(scratch, int(ports["4001"])) if options.from_checkout else
                      {"PATH": f"{options.bin.resolve()}:{os.environ['PATH']}"})
-        exit_code = run(examples, variables, scratch)
-        started = len(list(scratch.glob("*.out")))
-        failures = 0
-        for number, example in enumerate(examples[:started]):
-            output = (scratch / f"{number}.out").read_text(errors="replace")
-            if exit_code != 0 and number == started - 1:
-                problem = "timed out" if exit_code is None else f"exited with code {exit_code}"
-            elif example.expected is not None and not matches(example.expected, output):
-                problem = f"should print\n{example.expected}but printed"
-            else:
-                continue
-            failures += 1
-            errors = (scratch / f"{number}.err").read_text(errors="replace")
-            print(f"{example.place}: the example {problem}\n{output[:2000]}\n{errors[-500:]}")
-    print(f"run_examples: ran {started} of {len(examples)} examples, {failures} failed")
-    return 1 if failures or exit_code != 0 else 0
+        return 0 if passes(examples, variables, scratch) else 1
 
 
 if __name__ == "__main__":

@@ -1,5 +1,5 @@
 // ClientPosition: what a client with one request at a time does for session reads, as
-// docs/reference/http-api.md describes it. It shares no code with the server.
+// docs/reference/hrana.md describes it. It shares no code with the server.
 #pragma once
 
 #include <optional>

@@ -1,5 +1,5 @@
 // The header that tells a client why its stream or transaction has ended, so that the client need
-// not read the message (docs/reference/http-api.md). Pure; any thread.
+// not read the message (docs/reference/hrana.md). Pure; any thread.
 #pragma once
 
 #include <string_view>

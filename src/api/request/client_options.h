@@ -1,4 +1,4 @@
-// What a client asks to be told with the header X-Lockstep-Options (docs/reference/http-api.md).
+// What a client asks to be told with the header X-Lockstep-Options (docs/reference/hrana.md).
 // The responses to other clients do not have these facts. Pure; any thread.
 #pragma once
 

@@ -1,5 +1,5 @@
 // The headers of session reads: X-Lockstep-Read-Level and X-Lockstep-Position
-// (docs/reference/http-api.md). Event-loop thread only.
+// (docs/reference/hrana.md). Event-loop thread only.
 #pragma once
 
 #include <string_view>
