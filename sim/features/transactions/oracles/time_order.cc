@@ -24,7 +24,8 @@ std::map<std::string, Term> terms_of_writes(const std::deque<Transcript>& stream
            excluded("times across a change of leader")))
         continue;
       for (const Event& event : transaction.events)
-        terms.emplace(std::to_string(event.statement.tag()), transaction.ended.newest_term);
+        if (event.shown != Event::Shown::description)
+          terms.emplace(std::to_string(event.statement.tag()), transaction.ended.newest_term);
     }
   }
   return terms;
