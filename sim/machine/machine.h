@@ -192,6 +192,7 @@ class Machine final : private api::SupervisorHost {
   [[nodiscard]] const std::optional<std::string>& peers_file() const { return peers_file_; }
   void set_peers_file(std::optional<std::string> text) { peers_file_ = std::move(text); }
   [[nodiscard]] SimDisk& disk() { return disk_; }
+  [[nodiscard]] const SimDisk& disk() const { return disk_; }
   [[nodiscard]] Scarcity& scarcity() { return scarcity_; }
   [[nodiscard]] const SimClock& clock() const { return clock_; }
 

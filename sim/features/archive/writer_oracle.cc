@@ -51,8 +51,11 @@ void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
     writer.first_index = first;
     writer.applied = applied;
     writer.has_had_room = true;
+    writer.times_filled = machine.disk().times_filled();
   }
-  writer.has_had_room = writer.has_had_room && has_room;
+  // A worker can find the disk full between two steps.
+  writer.has_had_room =
+      writer.has_had_room && has_room && writer.times_filled == machine.disk().times_filled();
   const bool is_new = !status.history.empty() && histories_.insert(status.history).second;
   const bool has_advanced = std::exchange(writer.archived, status.archived) < status.archived;
   if (!is_new && !has_advanced && first == writer.first_index && applied == writer.applied) return;

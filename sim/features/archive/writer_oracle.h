@@ -77,8 +77,9 @@ class ArchiveWriterOracle {
     std::uint64_t process = 0;
     LogIndex first_index;
     LogIndex applied;
-    LogIndex archived;         // In its status.
-    bool has_had_room = true;  // In this process.
+    LogIndex archived;               // In its status.
+    bool has_had_room = true;        // In this process.
+    std::uint64_t times_filled = 0;  // Of its disk, when the process started.
     WallTime latest_wall;
     std::optional<std::int64_t> wall_offset_ms;
     bool has_wall_jumped = false;

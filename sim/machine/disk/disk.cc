@@ -289,7 +289,11 @@ void SimDisk::garble_overwrites(bool garbles) {
 std::uint64_t SimDisk::garbled() const {
   return state_->garbling.sectors;
 }
+std::uint64_t SimDisk::times_filled() const {
+  return state_->times_filled;
+}
 void SimDisk::set_full(bool full, RefusalSet also) {
+  if (full) ++state_->times_filled;
   state_->full = full;
   state_->full_for = also;
 }

@@ -118,6 +118,8 @@ class SimDisk final : public env::Disk {
   // While true, operations that grow a file fail with Errc::no_space, and `also` those; a
   // sync of the folder with Errc::io, as any sync that fails.
   void set_full(bool full, RefusalSet also = {});
+  // How often set_full() has filled the disk.
+  [[nodiscard]] std::uint64_t times_filled() const;
   // The next such call (rename, sync_dir or list) fails with Errc::io and changes nothing; nullopt:
   // none does.
   void fail_folder(std::optional<Refusal> call);

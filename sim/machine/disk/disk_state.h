@@ -70,6 +70,7 @@ struct SimDisk::State {
   unsigned failing_syncs = 0;
   unsigned failing_writes = 0;
   bool full = false;
+  std::uint64_t times_filled = 0;
   bool tampered_with = false;
   RefusalSet full_for;
   Garbling garbling;
