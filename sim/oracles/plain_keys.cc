@@ -7,6 +7,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/machine/util/excluded.h"
+
 namespace lockstep::sim {
 
 std::uint32_t NewKey::table() const {
@@ -30,7 +32,8 @@ bool NewKey::is_free(std::int64_t rowid) const {
 }
 
 int step_with_keys(sqlite3_stmt* statement, const KeyChoice& choice) {
-  if (!choice) return sqlite3_step(statement);
+  static_assert(excluded("the undo of a failed REPLACE"));
+  if (!choice) return lockstep_sqlite3_step(statement, nullptr);
   const KeyChoice* context = &choice;
   const auto choose = [](void* given, lockstep_sqlite3_new_rowid* request) -> sqlite3_int64 {
     return (**static_cast<const KeyChoice**>(given))(NewKey(*request));

@@ -1,6 +1,7 @@
 // rqlite's golden cases for execute and request (contract, appendix A), and what a statement of a
 // command answers.
 #include <gtest/gtest.h>
+#include <sqlite3_shim.h>
 
 #include "tests/sql/support/support.h"
 
@@ -162,6 +163,23 @@ TEST(Execute, strict_tables) {
   rig.run({"CREATE TABLE foo(data BLOB) STRICT"});
   EXPECT_EQ(rig.run({"INSERT INTO foo VALUES('hello')"}),
             "!cannot store TEXT value in BLOB column foo.data");
+}
+
+TEST(Execute, a_replace_of_the_wrong_type_leaves_rows_and_indexes_intact) {
+  if (lockstep_sqlite3_has_internals == 0) GTEST_SKIP() << "needs SQLite's internals";
+  for (const char* sql :
+       {"REPLACE INTO t VALUES(1, 'text')", "REPLACE INTO t VALUES(2, 7), (1, 1.5)",
+        "UPDATE OR REPLACE t SET id = 1, v = 'text' WHERE id = 2",
+        "INSERT INTO inbox VALUES('text')"}) {
+    Rig rig;
+    rig.run(
+        {"CREATE TABLE t(id INTEGER PRIMARY KEY, v INT UNIQUE) STRICT", "CREATE TABLE inbox(v)",
+         "CREATE TRIGGER store AFTER INSERT ON inbox BEGIN REPLACE INTO t VALUES(1, new.v); END",
+         "INSERT INTO t VALUES(1, 10), (2, 20)"});
+    EXPECT_TRUE(rig.run({"BEGIN", sql, "COMMIT"}).contains("!cannot store")) << sql;
+    EXPECT_EQ(rig.query({"SELECT sum(v) AS n FROM t NOT INDEXED"}), "n [] 30") << sql;
+    EXPECT_TRUE(rig.query({"PRAGMA integrity_check"}).contains("ok")) << sql;
+  }
 }
 
 TEST(Execute, disallowed_pragmas_fail_the_whole_request) {
