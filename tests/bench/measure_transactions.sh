@@ -42,15 +42,17 @@ transfer_syncs() {
   done
 }
 
+# A node keeps nothing for an ordinary idle stream, so these store SQL.
 idle_stream_memory() {
   local before more open
   before=$(resident a)
   curl -sf -o "$work/stream#1" "127.0.0.1:${http[a]}/v2/pipeline?n=[1-1000]" \
-    -d '{"requests":[{"type":"execute","stmt":{"sql":"SELECT count(*) FROM lockstep_bench WHERE id < 100"}}]}'
+    -d '{"requests":[{"type":"store_sql","sql_id":1,"sql":"SELECT count(*) FROM lockstep_bench WHERE id < 100"},
+                     {"type":"execute","stmt":{"sql_id":1}}]}'
   open=$(status_of a transactions.open_streams)
   ((open >= 1000)) || die "only $open streams are open"
   more=$(mib $(($(resident a) - before)))
-  figure transactions "1,000 idle streams: $more MiB more memory" "64 MiB" "$(verdict "$more <= 64")"
+  figure transactions "1,000 idle streams with stored SQL: $more MiB more memory" "64 MiB" "$(verdict "$more <= 64")"
 }
 
 plain_writes_beside_previous() {
