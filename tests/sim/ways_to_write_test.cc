@@ -104,7 +104,7 @@ class WaysToWrite : public MemberDrama {
     reference_.emplace();
     RandomSql generator(rng_.derive("sql"));
     const Texts schema = generator.schema();
-    history_ = json::serialize(json::value_from(schema));
+    history_ = schema_ = json::serialize(json::value_from(schema));
     reference_->run(schema, false);
     ask(post("/db/execute", json::value_from(schema)));
     for (int round = 0; round < 25; ++round) {
@@ -179,7 +179,14 @@ class WaysToWrite : public MemberDrama {
     return errors;
   }
 
-  // The client commits whatever its failed statements have left.
+  // The server undoes a failed REPLACE on a STRICT table, of which plain SQLite keeps a part, and
+  // sometimes a corrupt index. Execute.a_replace_of_the_wrong_type_* tests that difference.
+  [[nodiscard]] bool may_be_failed_replace(const std::string& sql, const std::string& error) const {
+    return schema_.contains("STRICT") && (schema_ + sql).contains("REPLACE") &&
+           !error.contains("constraint failed");
+  }
+
+  // The client commits whatever its other failed statements have left.
   Errors write_in_transaction(Texts statements) {
     statements.insert(statements.begin(), "BEGIN");
     statements.emplace_back("COMMIT");
@@ -193,8 +200,11 @@ class WaysToWrite : public MemberDrama {
         errors.expected.push_back(std::move(error));
     };
     for (const std::string& sql : statements) {
+      const std::size_t before = errors.expected.size();
       run(sql);
       if (!reference_->in_transaction()) return errors;
+      if (errors.expected.size() > before && may_be_failed_replace(sql, errors.expected.back()))
+        break;
     }
     run("ROLLBACK");
     return errors;
@@ -271,6 +281,7 @@ class WaysToWrite : public MemberDrama {
 
   Rng rng_{0};
   std::optional<Reference> reference_;
+  std::string schema_;
   std::string history_;
   int keys_ = 0;
   int neighbours_ = 0;
