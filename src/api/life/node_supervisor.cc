@@ -267,7 +267,11 @@ void NodeSupervisor::repair(const Error& damage) {
     if (why == Errc::no_space || why == Errc::io) return open_failed(planned.error());
     // Errc::invalid: the binary or the node ID is wrong, and emptying the directory is bad advice.
     if (migrates || why == Errc::invalid) return exit_with(planned.error());
-    return exit_with({damage.code, damage.text + repair_advice(process_.disk, damage)});
+    // Further damage may be what prevents the repair.
+    Error both = damage;
+    if (damage_ && !damage.text.contains(planned.error().text))
+      both.text += "; it cannot be repaired: " + planned.error().text;
+    return exit_with({both.code, both.text + repair_advice(process_.disk, both)});
   }
   if (!migrates) {
     process_.log.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
