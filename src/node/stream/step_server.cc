@@ -229,10 +229,10 @@ void StepServer::on_granted(Guest& guest) {
     LOCKSTEP_DEFENCE(unchecked_reads_conflict);
     return abort(guest, first_write_conflict(false));
   }
-  // It would be told the rowids of the refused commit, and fail once the next leader has redone
-  // that.
-  if (step.continues == 0 && guest.transaction->is_locking && !guest.has_connection &&
-      env_.clock.now() < awaits_commit_until_) {
+  // It would be told the rowids of the refused commit. A new locking transaction would then fail
+  // once that commit is redone. A concurrent one would reserve them, so that the commit would fail.
+  const bool may_be_refused_one = step.continues != 0 && guest.transaction->is_locking;
+  if (!may_be_refused_one && !guest.has_connection && env_.clock.now() < awaits_commit_until_) {
     proposer_.stop(guest.hold->write_id, refusal_error(raft::Refusal::transferring));
     return;
   }

@@ -139,25 +139,49 @@ TEST_F(Locking, keys_and_times_survive_a_failover_that_redoes_the_commit_before)
   EXPECT_EQ(seen, "ok | 4 | ok | " + run(open(), kReadStamp));
 }
 
-TEST_F(Locking, a_waiting_transaction_does_not_pass_a_commit_that_a_transfer_has_refused) {
+// One transaction waits for the writer while a transfer of leadership refuses the holder's commit.
+class RefusedCommit : public Locking {
+ protected:
+  void expect_keys_in_order(const std::string& begin, bool waiter_has_written) {
+    const std::size_t target = follower();
+    owner_ = leader_;
+    const auto holder = open();
+    const auto waiter = open();
+    ASSERT_EQ(run(waiter, "BEGIN"), "ok");
+    if (waiter_has_written) {
+      ASSERT_EQ(run(waiter, kSmall), "ok");
+    }
+    ASSERT_EQ(run_all(holder, {begin, kInsert}), "ok | 3");
+    const Pending waiting = start(waiter, {kInsert});
+    world->network().set_cut(leader_, target, true);
+    world->machine(leader_).as_step([&](node::Node& node) {
+      node.transfer_leadership(NodeId{world->machine(target).name()}, [](auto) {});
+    });
+    const Pending commit = start(holder, {"COMMIT"});
+    world->run_for(milliseconds(40));
+    EXPECT_FALSE(commit->has_value());
+    world->network().set_cut(leader_, target, false);
+    EXPECT_EQ(wait(commit), "ok");
+    EXPECT_EQ(wait(waiting), "4");
+    EXPECT_EQ(run(waiter, "COMMIT"), "ok");
+  }
+};
+
+TEST_F(RefusedCommit, is_not_passed_by_a_locking_transaction) {
   begin_streams();
-  const std::size_t target = follower();
-  owner_ = leader_;
-  const auto first = open();
-  const auto second = open();
-  ASSERT_EQ(run_all(first, {"BEGIN", kInsert}), "ok | 3");
-  const Pending waiting = start(second, {"BEGIN", kInsert});
-  world->network().set_cut(leader_, target, true);
-  world->machine(leader_).as_step([&](node::Node& node) {
-    node.transfer_leadership(NodeId{world->machine(target).name()}, [](auto) {});
-  });
-  const Pending commit = start(first, {"COMMIT"});
-  world->run_for(milliseconds(40));
-  ASSERT_FALSE(commit->has_value());
-  world->network().set_cut(leader_, target, false);
-  EXPECT_EQ(wait(commit), "ok");
-  EXPECT_EQ(wait(waiting), "ok | 4");
-  EXPECT_EQ(run(second, "COMMIT"), "ok");
+  expect_keys_in_order("BEGIN", /*waiter_has_written=*/false);
+}
+
+TEST_F(RefusedCommit, is_not_passed_by_a_new_concurrent_transaction) {
+  begin_streams();
+  set_concurrent();
+  expect_keys_in_order("BEGIN EXCLUSIVE", /*waiter_has_written=*/false);
+}
+
+TEST_F(RefusedCommit, is_not_passed_by_a_suspended_concurrent_transaction) {
+  begin_streams();
+  set_concurrent();
+  expect_keys_in_order("BEGIN EXCLUSIVE", /*waiter_has_written=*/true);
 }
 
 TEST_F(Locking, a_transaction_that_gave_way_does_not_pass_an_exclusive_one_in_a_transfer) {
