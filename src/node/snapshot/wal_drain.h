@@ -61,6 +61,7 @@ class WalDrain {
   // After a drain that failed, the next one waits for this size of the WAL and for this time.
   std::uint64_t retry_bytes_ = 0;
   TimePoint retry_at_{};
+  TimePoint look_again_at_{};  // Until then, a long read is assumed to be still running.
   TimePoint deadline_{};
   bool is_ready_ = false;
   Ticker ticker_;  // Runs during a drain.

@@ -5,6 +5,7 @@
 #include <set>
 
 #include "sql/result_stream.h"
+#include "tests/manual_env.h"
 #include "tests/node/stream/stream_fixture.h"
 
 namespace lockstep::sim {
@@ -263,6 +264,18 @@ TEST_F(OverlappingReads, fill_the_wal_with_the_bug_wal_never_restarts) {
   start_transactions();
   keep_writing(20'000, milliseconds(20));
   EXPECT_EQ(broken_promise(), "the WAL reached its limit");
+}
+
+TEST(WalDrain, begins_at_the_limit_right_after_an_old_read_has_prevented_it) {
+  ManualEnv manual;
+  node::WalDrain drain(manual.env, kWalLimit,
+                       {.oldest_reader = [] { return std::optional(node::kLongReadAge()); },
+                        .changed = [](bool) {},
+                        .tick = [] {}});
+  drain.update(kWalLimit - 1, true);
+  EXPECT_FALSE(drain.is_active());
+  drain.update(kWalLimit, true);
+  EXPECT_TRUE(drain.pauses_writes());
 }
 
 }  // namespace THIS_FILE
