@@ -255,6 +255,10 @@ Result<std::string> Differential::table_difference() {
       plan_rows_.hide_values(found[name]);
       plan_rows_.hide_values(rows);
     }
+    if (name == "e1" && excluded("query plans of writes")) {
+      hide_choice_of_joined_row(found[name]);
+      hide_choice_of_joined_row(rows);
+    }
     violations_.judged("rows differ from plain SQLite");
     // The change workload fills these with CREATE TABLE AS SELECT, so the query plan decides which
     // row gets which ID. A connection that has created an index may plan unlike a new one.

@@ -7,6 +7,11 @@
 namespace lockstep::sim {
 namespace {
 
+sql::Rows* rows_of_table(sql::CommandResult& table) {
+  return table.statements.empty() ? nullptr
+                                  : std::get_if<sql::Rows>(&table.statements.front().outcome);
+}
+
 // A trigger on e2 inserts into the table too.
 bool may_add_to_er(const wire::Statement& statement) {
   return statement.sql.starts_with("INSERT INTO er(") ||
@@ -33,14 +38,21 @@ void PlanRows::note(const wire::Command& command, std::int64_t before, std::int6
 }
 
 void PlanRows::hide_values(sql::CommandResult& table) const {
-  if (table.statements.empty()) return;
-  auto* const rows = std::get_if<sql::Rows>(&table.statements.front().outcome);
+  sql::Rows* const rows = rows_of_table(table);
   if (rows == nullptr) return;
   const std::size_t width = rows->columns.size();
   for (std::size_t at = 0; at < rows->cells.size(); at += width)
     if (rowids_.contains(std::get<std::int64_t>(rows->cells[at])))
       for (std::size_t column = 1; column < width; ++column)
         rows->cells[at + column] = wire::Null{};
+}
+
+void hide_choice_of_joined_row(sql::CommandResult& table) {
+  sql::Rows* const rows = rows_of_table(table);
+  if (rows == nullptr) return;
+  const std::size_t width = rows->columns.size();
+  for (std::size_t at = width - 1; at < rows->cells.size(); at += width)
+    if (auto* const value = std::get_if<std::int64_t>(&rows->cells[at])) *value %= 7;
 }
 
 }  // namespace lockstep::sim

@@ -25,4 +25,9 @@ class PlanRows {
   std::set<std::int64_t> rowids_;
 };
 
+// The same workload sets e1.c to e2.a of any row of e2 with the same b. The plan chooses that row,
+// but b is a % 7 in all of them. This replaces c by c % 7, in e1 as PlainSqlite::tables() returns
+// it.
+void hide_choice_of_joined_row(sql::CommandResult& table);
+
 }  // namespace lockstep::sim

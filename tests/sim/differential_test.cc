@@ -169,6 +169,16 @@ TEST(Differential, only_the_rows_that_a_plan_chooses_may_have_other_values) {
   EXPECT_TRUE(both.verdict().starts_with("rows differ from plain SQLite: table er"));
 }
 
+TEST(Differential, an_update_from_a_join_may_use_any_matching_row_but_no_other) {
+  constexpr char kJoin[] = R"(["UPDATE e1 SET c = u.a FROM e2 AS u WHERE u.b = e1.b"])";
+  Both both(false);
+  both.ask("execute", evolution_setup());
+  both.betray(kJoin, R"(["UPDATE e1 SET c = 14 + b"])");
+  EXPECT_EQ(both.verdict(), "");
+  both.betray(kJoin, R"(["UPDATE e1 SET c = 15 + b"])");
+  EXPECT_TRUE(both.verdict().starts_with("rows differ from plain SQLite: table e1"));
+}
+
 TEST(Differential, wrong_rows_behind_a_right_answer_are_seen) {
   EXPECT_TRUE(verdict_with(bug_named("failed_transaction_kept"),
                            R"j(["INSERT INTO t VALUES(1)", "INSERT INTO t VALUES(NULL)"])j")
