@@ -65,7 +65,10 @@ void WireOracle::on_vote(TimePoint now, std::size_t from, const NodeId& voter, T
   promised.vote = candidate;
 }
 
-void WireOracle::forget(std::size_t number) {
+void WireOracle::forget(std::size_t number, const NodeId& self) {
+  std::erase_if(votes_, [&self](const auto& each) {
+    return each.first.second == self && each.second == self;
+  });
   const Promised& old = promises_[number];
   Promised fresh;
   fresh.since = old.since;

@@ -36,7 +36,8 @@ class WireOracle {
   void voted(TimePoint now, std::size_t number, const raft::Core& core);
   // The machine lost its disk, and with it what it had promised: from here on it is a new one. But
   // it is one that must not vote before its log has made up for what was acknowledged in its name.
-  void forget(std::size_t number);
+  // Its votes for others still count, but those for `self` do not: no process is left to use them.
+  void forget(std::size_t number, const NodeId& self);
   // Machine `number`, which runs `self`, does not know any more what it had promised, and nobody
   // counts on that: no election is open, and all others hold what it had acknowledged.
   void release(std::size_t number, const NodeId& self);

@@ -106,7 +106,7 @@ void World::lose_disk(std::size_t number, Duration restart_after, bool replace) 
   note_damage(number);
   raft_oracle_->forget(number);
   on_disk_replaced.emit(number);
-  wire_oracle_.forget(number);
+  wire_oracle_.forget(number, NodeId{machines_[number]->name()});
   trace_.emit(EventKind::fault, "lose_disk", number);
   if (!replace) return;
   lives_[number].told_to_join = true;
@@ -176,7 +176,7 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
   if (is_harmless)
     wire_oracle_.release(number, NodeId{machines_[number]->name()});
   else
-    wire_oracle_.forget(number);
+    wire_oracle_.forget(number, NodeId{machines_[number]->name()});
   trace_.emit(EventKind::fault, "restore_disk", number);
   // If the copy is from before the node was removed and admitted again, the others ignore the node.
   const raft::Position restored = admission_on(disk);

@@ -41,6 +41,17 @@ TEST(WireOracle, a_candidate_has_voted_for_itself) {
   EXPECT_EQ(wire.rule(), "two votes in one term");
 }
 
+TEST(WireOracle, a_lost_disk_ends_a_candidacy_but_no_vote_for_another_node) {
+  Wire wire;
+  wire.send("n1", "n2", 5, raft::VoteAsk{});
+  wire.send("n1", "n2", 6, raft::VoteReply{.granted = true});
+  wire.oracle.forget(0, {"n1"});
+  wire.send("n1", "n3", 5, raft::VoteReply{.granted = true});
+  EXPECT_EQ(wire.rule(), "");
+  wire.send("n1", "n3", 6, raft::VoteReply{.granted = true});
+  EXPECT_EQ(wire.rule(), "two votes in one term");
+}
+
 raft::Core restarted(Term term, std::optional<NodeId> vote, std::vector<Term> terms) {
   raft::Recovered recovered;
   recovered.hard = {.term = term, .vote = std::move(vote)};
