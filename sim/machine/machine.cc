@@ -260,6 +260,7 @@ void Machine::crash(Crash crash) {
 void Machine::destroy_process() {
   if (process_ == nullptr) return;
   kill_gates();
+  process_->peers->close();
   disk_.kill_process();
   disk_.crash_after(0);
   process_->supervisor->shut_down();

@@ -119,12 +119,15 @@ class SimPeers final : public env::Peers {
  public:
   SimPeers(SimNetwork& network, std::size_t self) : network_(network), self_(self) {}
   void send(const std::string& address, std::string frame) override {
-    network_.send(self_, address, std::move(frame));
+    if (!is_closed_) network_.send(self_, address, std::move(frame));
   }
+  // The process has died, so what its objects send while they are destroyed reaches no peer.
+  void close() { is_closed_ = true; }
 
  private:
   SimNetwork& network_;
   std::size_t self_;
+  bool is_closed_ = false;
 };
 
 }  // namespace lockstep::sim

@@ -38,6 +38,23 @@ TEST_F(ExecutorScenario, a_leader_deposed_in_a_statement_refuses_the_write_and_c
   expect_rows_everywhere(1);
 }
 
+TEST_F(ExecutorScenario, a_leader_that_loses_power_in_a_forwarded_write_sends_no_response) {
+  begin_with_table();
+  const auto response = std::make_shared<std::optional<std::string>>();
+  world->clients().send(
+      follower(),
+      {.method = "POST",
+       .target = "/db/execute",
+       .headers = {},
+       .body = std::string("[\"") + kEndless + "\"]"},
+      seconds(10), [response](const Exchange& exchange) { *response = exchange.response.body; });
+  world->run_for(milliseconds(200));
+  ASSERT_EQ(writes().size(), 1U);
+  world->crash(leader_, {.power = true}, seconds(10));
+  world->run_for(milliseconds(50));
+  EXPECT_EQ(*response, std::nullopt);
+}
+
 TEST_F(ExecutorScenario, a_deposed_idle_leader_reveals_no_sql_error) {
   begin_with_table();
   const std::string insert = "INSERT INTO big VALUES(1, 'first')";
