@@ -203,6 +203,8 @@ struct StreamProgress {
   // one that inserted into a table which was then overtaken and scanned.
   std::optional<std::size_t> conflict = {};
   bool is_overtaken = false;
+  // That statement's error if it lacked disk space or memory, for which no other write is to blame.
+  std::string shortage = {};
   std::vector<ChangedRow> rows = {};        // Of a concurrent transaction, from its beginning.
   std::optional<RowId> locked_row = {};     // The job was undone because of StreamWork::locked.
   std::optional<CommandResult> known = {};  // What the lookup of the key found.

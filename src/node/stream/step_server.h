@@ -111,7 +111,7 @@ class StepServer {
   void share_replication(const Guest& guest, sql::StreamProgress::Writer writer);
   void record(Guest& guest, const sql::StreamProgress& progress, StepReply& reply);
   void log_conflict(const Transaction& transaction, const sql::StreamProgress& progress);
-  [[nodiscard]] StepReply conflict_reply(Cause cause, bool is_overtaken) const;
+  [[nodiscard]] StepReply conflict_reply(const Transaction& transaction, bool is_overtaken) const;
   void drop_transaction(Guest& guest);
   // step_server_rows.cc
   [[nodiscard]] sql::GeneratedKeys reserved_keys(const Guest* except) const;

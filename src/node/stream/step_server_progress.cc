@@ -100,11 +100,16 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
     running.reply = key_reply(progress);
     return drop_transaction(guest);
   }
+  if (!progress.shortage.empty()) {
+    running.reply = failed_step(
+        {StreamError::Kind::aborted, "the transaction had no effect: " + progress.shortage});
+    return drop_transaction(guest);
+  }
   if (progress.conflict) {
     if (guest.transaction->cause == Cause::fault) LOCKSTEP_DEFENCE(repeat_after_fault_conflicts);
     if (progress.is_overtaken) LOCKSTEP_DEFENCE(overtaken_scan_conflicts);
     log_conflict(*guest.transaction, progress);
-    running.reply = conflict_reply(guest.transaction->cause, progress.is_overtaken);
+    running.reply = conflict_reply(*guest.transaction, progress.is_overtaken);
     const auto& recorded = guest.transaction->record.statements;
     if (progress.is_overtaken && *progress.conflict < recorded.size())
       running.reply->error.text +=
@@ -198,17 +203,20 @@ void StepServer::log_conflict(const Transaction& transaction, const sql::StreamP
   conflicts_.blame(command, is_known ? std::optional(before->row) : std::nullopt, now);
 }
 
-StepReply StepServer::conflict_reply(Cause cause, bool is_overtaken) const {
+StepReply StepServer::conflict_reply(const Transaction& transaction, bool is_overtaken) const {
   const std::string changed =
       is_overtaken ? "it scanned a table in which another transaction has committed a higher key "
                      "than that of its own new row"
                    : "another transaction has changed what it had seen";
-  switch (cause) {
+  const char* const remedy = transaction.is_exclusive
+                                 ? "; run it again"
+                                 : "; run it again, or start it with BEGIN EXCLUSIVE";
+  switch (transaction.cause) {
     case Cause::first_write:
       return failed_step(first_write_conflict(true));
     case Cause::other_write:
-      return failed_step(conflict_error("the transaction was rolled back because " + changed +
-                                        "; run it again, or start it with BEGIN EXCLUSIVE"));
+      return failed_step(
+          conflict_error("the transaction was rolled back because " + changed + remedy));
     case Cause::idle:
       return failed_step({StreamError::Kind::timed_out,
                           "the transaction was rolled back because it was idle for " +

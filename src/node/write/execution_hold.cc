@@ -81,7 +81,7 @@ void Execution::on_held_step(HeldStep step, ProgressFn done) {
   }
   for (const std::string& warning : step.progress->warnings)
     env_.log.write(LogLevel::warning, "sql", warning);
-  if (step.progress->conflict) account_.add_conflict();
+  if (step.progress->conflict && step.progress->shortage.empty()) account_.add_conflict();
   const sql::StreamProgress::Writer writer = step.progress->writer;
   if (writer == sql::StreamProgress::Writer::sealing) {
     batch_->held.reset();

@@ -17,6 +17,13 @@
 namespace lockstep::sql {
 namespace {
 
+std::string shortage_in(const StatementResult& result) {
+  const auto* const error = std::get_if<SqlError>(&result.outcome);
+  const bool is_shortage =
+      error != nullptr && (error->code == SQLITE_FULL || error->code == SQLITE_NOMEM);
+  return is_shortage ? error->text : "";
+}
+
 constexpr char kTouchDatabase[] = "SELECT 1 FROM main.sqlite_schema LIMIT 1";
 // What a statement costs besides its steps in SQLite's virtual machine, in the same unit.
 constexpr std::uint64_t kStatementCost = 200;
@@ -120,6 +127,7 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
             : executed.digest != statement.digest && !LOCKSTEP_BUG(repeat_ignores_digests);
     // Otherwise the next statement would commit by itself.
     if (differs || (statement.is_read && !in_transaction())) progress.conflict = i;
+    if (progress.conflict) progress.shortage = shortage_in(executed.outcome.result);
     note_concurrency(progress);
     if (progress.conflict) break;
   }

@@ -56,6 +56,17 @@ TEST_F(Locking, a_stalled_deposit_fails_instead_of_committing_below_a_later_one)
   EXPECT_EQ(run_all(id, {deposit("10"), "SELECT * FROM ledger"}), "ok | 1,5,2,15");
 }
 
+TEST_F(Locking, a_repeat_that_finds_no_disk_space_is_not_reported_as_a_conflict) {
+  begin_streams();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", "INSERT INTO big VALUES(1, zeroblob(4000000))"}), "ok | ok");
+  for (std::size_t i = 0; i < world->size(); ++i) world->machine(i).disk().set_capacity(12U << 20U);
+  ASSERT_TRUE(until([&] { return status_of(leader_).suspended == 1; }, seconds(10)));
+  EXPECT_EQ(run(id, "COMMIT"), "aborted");
+  EXPECT_TRUE(status_of(leader_).conflicts.empty());
+  EXPECT_EQ(run(open(), "SELECT count(*) FROM big"), "0");
+}
+
 TEST_F(Locking, a_stalled_insert_continues_if_its_key_is_still_the_next) {
   begin_streams();
   const auto id = open();
