@@ -28,9 +28,14 @@ class Reaper {
                              TimePoint now);
 
  private:
+  struct Silence {
+    raft::Position admission;  // A node that has left and joined again has another one.
+    TimePoint since;
+  };
+
   Options options_;
   Term term_;
-  std::map<NodeId, TimePoint> silent_since_;
+  std::map<NodeId, Silence> silences_;
 };
 
 }  // namespace lockstep::api

@@ -58,6 +58,14 @@ TEST_F(ReaperTest, a_member_whose_probes_are_lost_is_not_silent_while_it_replica
   EXPECT_EQ(look_at(19), NodeId{"2"});
 }
 
+TEST_F(ReaperTest, a_member_that_has_joined_again_between_two_checks_gets_the_whole_timeout) {
+  look_at(0);
+  status_.members[1].member.since = {.index = {64}, .term = {3}};
+  EXPECT_EQ(look_at(10), Id());
+  EXPECT_EQ(look_at(19), Id());
+  EXPECT_EQ(look_at(20), NodeId{"2"});
+}
+
 TEST_F(ReaperTest, read_replicas_have_a_time_of_their_own) {
   status_.members[1].reachable = true;
   status_.members[3].reachable = false;
