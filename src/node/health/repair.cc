@@ -21,6 +21,8 @@ constexpr Tunable<std::size_t> kAsksMax{"repair_open_requests",
                                         64};  // an answer may take many intervals to come
 constexpr std::size_t kMeetingPlacesMax = 64;
 constexpr std::size_t kRepairPeersMax = 256;
+// A peer that is silent for this long may have moved since it sent its last message.
+constexpr Duration kRepairPeerSilenceMax = seconds(5);
 constexpr Tunable<Duration> kFedByAPieceFor{"repair_chunk_timeout", seconds(3)};
 
 struct Found {
@@ -185,7 +187,7 @@ bool Repair::note_sender(const wire::Frame& frame) {
     peer = peers_.insert(peer, {frame.from, {}});
   }
   peer->address = frame.reply_to;
-  peer->heard = true;
+  peer->heard_at = env_.clock.now();
   return true;
 }
 
@@ -213,7 +215,10 @@ void Repair::meet(const std::vector<std::string>& addresses) {
 
 // Whoever listens there says who it is.
 void Repair::look_for_the_moved() {
-  if (std::ranges::all_of(peers_, &Peer::heard)) return;
+  const auto is_in_contact = [now = env_.clock.now()](const Peer& peer) {
+    return peer.heard_at && now - *peer.heard_at < kRepairPeerSilenceMax;
+  };
+  if (std::ranges::all_of(peers_, is_in_contact)) return;
   if (name_poller_) name_poller_->poll();
   for (const std::string& address : meeting_places_) send(address, {}, wire::ProbeAsk{1});
 }

@@ -59,7 +59,7 @@ class Repair {
   struct Peer {
     NodeId id;
     std::string address;
-    bool heard = false;  // in this life, from this address
+    std::optional<TimePoint> heard_at = {};
   };
   Repair(env::Env env, const NodeOptions& options);
 
