@@ -68,7 +68,7 @@ lockstep_ci_test(asan.sweep 15 build/asan/bin/lockstep-sim --seeds 1..40 --jobs 
 if(NOT LOCKSTEP_SQLITE_NOTICE)
   set(require_coverage --require-coverage)
 endif()
-lockstep_ci_test(sweep.seeds 25 build/release/bin/lockstep-sim --seeds 1..1000 ${require_coverage} --jobs ${jobs})
+lockstep_ci_test(sweep.seeds 25 build/release/bin/lockstep-sim --seeds 501..1500 ${require_coverage} --jobs ${jobs})
 lockstep_ci_test(sim.source_seeds 15 tests/e2e/sim/source_seeds --jobs ${jobs})
 lockstep_ci_test(sim.twice 10 build/release/bin/lockstep-sim --seeds 1..50 --twice)
 lockstep_ci_test(sim.marathon 10 build/release/bin/lockstep-sim --seeds 1..4 --marathon 30 --jobs ${jobs})
