@@ -59,14 +59,19 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   const char* const role = wanted == Membership::voter ? "voter" : "learner";
   trace_.emit(EventKind::admin, "change_member", *led_by,
               {{"member", target.name()}, {"to", member ? role : "removed"}});
-  machines_[*led_by]->as_step([this, at = *led_by, name = target.name(), member](node::Node& node) {
-    node.change_membership(NodeId{name}, member, [this, at, name](Status status) {
-      trace_.add("member changed", status.has_value());
-      if (status) trace_.count(Sign::member_changed);
-      trace_.emit(EventKind::admin, "member_result", at,
-                  {{"member", name}, {"text", status ? "done" : status.error().text}});
-    });
-  });
+  machines_[*led_by]->as_step(
+      [this, at = *led_by, name = target.name(), member, promotes](node::Node& node) {
+        // A paused leader may have demoted the voter since, which makes this an unchecked
+        // promotion.
+        const raft::Member* const current = node.core().membership().find(NodeId{name});
+        if (member && member->voter && !promotes && current != nullptr && !current->voter) return;
+        node.change_membership(NodeId{name}, member, [this, at, name](Status status) {
+          trace_.add("member changed", status.has_value());
+          if (status) trace_.count(Sign::member_changed);
+          trace_.emit(EventKind::admin, "member_result", at,
+                      {{"member", name}, {"text", status ? "done" : status.error().text}});
+        });
+      });
 }
 
 // As DELETE /remove does, which may refuse, and whose word counts.
