@@ -32,7 +32,8 @@ void WalDrain::update(std::uint64_t wal_bytes, bool may_begin) {
     return;
   }
   if (is_active() || !may_begin || bytes_ < retry_bytes_ || clock_.now() < retry_at_) return;
-  // The entries that waited during an abandoned drain can fill the WAL before the next look.
+  // The delay does not apply at the limit, because the entries that waited during an abandoned
+  // drain can fill the WAL before it ends.
   if (bytes_ < limit_ && clock_.now() < look_again_at_) return;
   if (LOCKSTEP_BUG(wal_never_restarts)) return;
   const std::optional<Duration> oldest = listener_.oldest_reader();
