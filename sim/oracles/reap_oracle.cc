@@ -26,6 +26,10 @@ void ReapOracle::after_step(TimePoint now, const Machine& machine) {
   if (led.term != core.term()) led.heard.clear();
   if (led.term != core.term() || led.members_index != core.membership_index())
     led.silent_since.clear();
+  // A node that joins again is a new member, so its earlier silence does not count.
+  std::erase_if(led.heard, [&core](const auto& each) {
+    return core.membership().find(each.first) == nullptr;
+  });
   led.start = machine.starts();
   led.term = core.term();
   led.members_index = core.membership_index();
