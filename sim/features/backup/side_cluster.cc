@@ -227,6 +227,7 @@ std::string SideCluster::state_line() const {
         fmt::format("{} in term {}, applied {}", core.role() == raft::Role::leader ? " leads" : "",
                     core.term().value, machine->node().applied().value);
   }
+  if (!last_exit_.empty()) nodes += "; a node exited with: " + last_exit_;
   return std::string(kOtherClusterLine) + id + nodes;
 }
 
