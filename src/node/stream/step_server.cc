@@ -227,7 +227,7 @@ void StepServer::on_granted(Guest& guest) {
                                    step.seen != consensus_.core().last_index();
   if (has_unchecked_reads) {
     LOCKSTEP_DEFENCE(unchecked_reads_conflict);
-    return abort(guest, first_write_conflict(false));
+    return abort(guest, first_write_conflict(false, is_concurrent()));
   }
   // It would be told the rowids of the refused commit. A new locking transaction would then fail
   // once that commit is redone. A concurrent one would reserve them, so that the commit would fail.

@@ -131,13 +131,14 @@ inline StreamError conflict_error(const std::string& text) {
   return {StreamError::Kind::conflict, "database is locked: " + text, kSqliteBusySnapshot};
 }
 
-// `is_known`: the reads were repeated, and differ.
-inline StreamError first_write_conflict(bool is_known) {
+// `is_known`: the reads were repeated, and differ. In concurrent mode, BEGIN IMMEDIATE does not
+// prevent a conflict.
+inline StreamError first_write_conflict(bool is_known, bool is_concurrent) {
   return conflict_error(
       std::string("the transaction was rolled back at its first write, because ") +
       (is_known ? "another transaction has changed what it had read"
                 : "the database has changed and it had read too much to check") +
-      "; run it again, or start it with BEGIN IMMEDIATE");
+      "; run it again, or start it with BEGIN " + (is_concurrent ? "EXCLUSIVE" : "IMMEDIATE"));
 }
 
 }  // namespace lockstep::node

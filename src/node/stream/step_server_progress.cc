@@ -213,7 +213,7 @@ StepReply StepServer::conflict_reply(const Transaction& transaction, bool is_ove
                                  : "; run it again, or start it with BEGIN EXCLUSIVE";
   switch (transaction.cause) {
     case Cause::first_write:
-      return failed_step(first_write_conflict(true));
+      return failed_step(first_write_conflict(true, is_concurrent()));
     case Cause::other_write:
       return failed_step(
           conflict_error("the transaction was rolled back because " + changed + remedy));

@@ -16,6 +16,29 @@ class Suspension : public StreamScenario {
   }
 };
 
+TEST_F(Suspension, a_conflict_at_the_first_write_advises_the_begin_that_prevents_it) {
+  const auto conflict = [this] {
+    const auto id = open();
+    EXPECT_TRUE(run_all(id, {"BEGIN", "SELECT count(*) FROM t"}).starts_with("ok | "));
+    EXPECT_EQ(outcome(send(leader_, "INSERT INTO t(v) VALUES('other')")), "ok");
+    const Pending text = std::make_shared<Pending::element_type>();
+    with_streams([&](node::Streams& all) {
+      all.begin_request(id, {.client = nullptr, .may_write = true});
+      all.execute(id, command_of(kInsert), [text](const node::StatementReply& reply) {
+        *text = reply ? "no error" : reply.error().text;
+      });
+    });
+    return wait(text);
+  };
+  begin_streams();
+  const std::string by_default = conflict();
+  EXPECT_TRUE(by_default.ends_with("BEGIN IMMEDIATE")) << by_default;
+  set_concurrent();
+  const std::string concurrently = conflict();
+  EXPECT_TRUE(concurrently.contains("first write") && concurrently.ends_with("BEGIN EXCLUSIVE"))
+      << concurrently;
+}
+
 TEST_F(Suspension, an_idle_transaction_continues_unless_what_it_saw_has_changed) {
   begin_streams();
   const auto id = open();
