@@ -7,6 +7,7 @@
 #include "base/bugs.h"
 #include "sim/features/backup/archive_drills.h"
 #include "sim/features/backup/choice_drills.h"
+#include "sim/features/backup/identity_drills.h"
 #include "sim/features/backup/key_drill.h"
 #include "sim/features/backup/restore_drills.h"
 #include "sim/features/backup/upload_drills.h"
@@ -53,6 +54,11 @@ TEST(BackupDrills, a_staging_copy_wins_no_recovery) {
                           "verify_checks_the_copy", "restore_writes_to_source"})
     expect_found(run_staging_drill, bug, kInvariant);
   expect_found(run_shared_backup_drill, "staging_backup_forgotten", kInvariant);
+}
+
+TEST(BackupDrills, a_clone_adds_nothing_to_a_history_that_began_after_it_was_noticed) {
+  EXPECT_EQ(first_violation(run_clone_drill, 20), "");
+  expect_found(run_clone_drill, "cloned_history_continued", "recovery chose the wrong cluster");
 }
 
 TEST(BackupDrills, a_backup_from_a_clock_that_ran_ahead_wins_no_restore) {

@@ -44,6 +44,24 @@ bool expect_recovery(DrillSite& drill, const SideCluster::Shape& shape,
                           " instead of " + expected.value_or("a refusal"));
 }
 
+// This clone's log continues the history that production began after it had noticed the first.
+bool run_later_clone(DrillSite& drill, const SideCluster::Shape& shape, SideCluster& production,
+                     Rng& rng) {
+  production.save_disks();
+  // Its leader then chooses a history before it has announced itself.
+  if (rng.chance(3, 4)) drill.store().options().throttled_key = ".leader-";
+  SideCluster& clone = drill.add_clone(shape, production);
+  // The outage leaves a write for the next leader, or for a follower, to upload.
+  drill.set_outage(true);
+  if (!drill.add_mark(clone, "refreshed")) return false;
+  if (rng.chance(1, 2)) clone.crash(clone.leader().value_or(0), {}, milliseconds(50));
+  drill.set_outage(false);
+  drill.pass_with_faults(milliseconds(rng.below(2'000)));
+  drill.pass(kIdentitySettling);
+  clone.stop();
+  return true;
+}
+
 }  // namespace
 
 void run_clone_drill(const BackupSite& site, Rng rng) {
@@ -85,6 +103,7 @@ void run_clone_drill(const BackupSite& site, Rng rng) {
   if (names_history)
     shape.flags.restore->history = production.archive(*production.leader()).history;
   production.stop();
+  if (names_history && !run_later_clone(drill, shape, production, rng)) return;
   expect_recovery(
       drill, shape, mark_names(drill.written(production)),
       names_history ? "with production's history" : "after the record of a clone was deleted");

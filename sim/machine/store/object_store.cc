@@ -65,6 +65,8 @@ class SimStore::Connection final : public env::ObjectStore {
       // The source can cancel the upload between two pieces, and after the last.
       TRY(wait(store_.transfer_time(piece.size())));
     }
+    const std::string& throttled = store_.options_.throttled_key;
+    if (!throttled.empty() && key.contains(throttled)) TRY(wait(seconds(1)));
     return request([&store = store_, machine = machine_, key, object = std::move(object),
                     only_if_absent = options.only_if_absent]() mutable -> Status {
       if (only_if_absent && store.objects_.contains(key))

@@ -31,6 +31,8 @@ class SimStore {
     // The permissions of the credentials, as S3 applies them.
     bool may_list = true;
     bool may_read = true;
+    // Each upload of a key that contains this text takes a second, as when a store throttles it.
+    std::string throttled_key = {};
   };
   struct Object {
     std::string bytes;

@@ -70,19 +70,15 @@ void CloneWatch::read() {
         written_with_.reset();
         Term other;
         std::from_chars(token.data(), token.data() + token.size(), other.value);
-        has_seen_other_ = has_seen_other_ || other > Term{};
         is_suspicious_ =
             !is_cloned_ && (other >= term_ || LOCKSTEP_BUG(late_upload_taken_for_clone));
       });
 }
 
 void CloneWatch::note_record(bool exists) {
-  const bool existed = std::exchange(is_cloned_, exists);
-  if (exists && !existed) context_.log(LogLevel::warning, warning());
-  if (exists && has_seen_other_ && !std::exchange(has_left_history_, true)) needs_history_ = true;
-  if (exists || !existed) return;
+  if (std::exchange(is_cloned_, exists) == exists) return;
   needs_history_ = true;
-  has_seen_other_ = has_left_history_ = false;
+  if (exists) context_.log(LogLevel::warning, warning());
 }
 
 std::string CloneWatch::warning() const {

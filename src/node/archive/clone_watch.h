@@ -24,7 +24,9 @@ class CloneWatch {
   void tick();
   // Whether the archive has the record.
   [[nodiscard]] bool is_cloned() const { return is_cloned_; }
-  // True once after the clone was seen, and once after the record was deleted. The clone may have
+  // Reports what a request for the record has found.
+  void note_record(bool exists);
+  // True once after the record was seen, and once after it was deleted. The clone may have
   // appended to this leader's history, or have written a newer one.
   bool take_need_for_history() { return std::exchange(needs_history_, false); }
   [[nodiscard]] std::string warning() const;
@@ -32,7 +34,6 @@ class CloneWatch {
  private:
   void write();
   void read();
-  void note_record(bool exists);
 
   ArchiveContext& context_;
   const std::string cluster_;
@@ -40,11 +41,9 @@ class CloneWatch {
   const std::string token_;
   std::optional<std::string> written_with_;  // The encryption key of the token, if it is in place.
   TimePoint read_due_;
-  bool has_seen_other_ = false;
   bool is_suspicious_ = false;
   std::optional<LogIndex> proof_;  // The commit of this entry confirms the suspicion.
   bool is_cloned_ = false;
-  bool has_left_history_ = false;
   bool needs_history_ = false;
   ArchiveJob job_;
 };

@@ -4,8 +4,10 @@
 #include <functional>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/instruments.h"
 #include "node/archive/catalog.h"
+#include "node/common/lineage.h"
 
 namespace lockstep::node {
 namespace {
@@ -93,7 +95,12 @@ Result<HistoryEnds> find_history_ends(ArchivePlace& place, const HistoryQuery& q
       (ends.empty() || ends.front().index() < query.compacted)) {
     TRY_ASSIGN(ends, find_ends(place, query, histories, {}));
   }
-  return HistoryEnds{.has_history = !histories.empty(), .ends = std::move(ends)};
+  // This comes last, so that it finds the record if a listed history was started after it.
+  TRY_ASSIGN(const bool is_cloned,
+             ends.empty() ? false : place.has_mark(cloned_mark(to_string(query.cluster))));
+  return HistoryEnds{.has_history = !histories.empty(),
+                     .is_cloned = is_cloned && !LOCKSTEP_BUG(cloned_history_continued),
+                     .ends = std::move(ends)};
 }
 
 }  // namespace lockstep::node

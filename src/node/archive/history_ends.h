@@ -34,6 +34,9 @@ struct HistoryQuery {
 
 struct HistoryEnds {
   bool has_history = false;
+  // The archive records a clone, so any history may be the other cluster's, even if it ends with
+  // this node's index, term and hash. None may be continued.
+  bool is_cloned = false;
   std::vector<HistoryEnd> ends;  // At most 8, the furthest first.
 };
 

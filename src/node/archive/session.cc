@@ -22,6 +22,7 @@ constexpr Tunable<Duration> kListingPatience{"archive_listing_timeout", seconds(
 // Another node notices within this time that it has to upload entries which this leader lacks.
 constexpr Tunable<Duration> kPeerPatience{"archive_peer_upload_timeout", seconds(12)};
 constexpr const char* kOtherDatabase = "it ends with another database than this cluster had";
+constexpr const char* kSharedWithClone = "a copy of this cluster has used the same archive";
 
 }  // namespace
 
@@ -50,8 +51,7 @@ void ArchiveSession::tick() {
   if (keeper_ && clones_.take_need_for_history()) {
     keeper_.reset();
     searching_since_ = context_.env.clock.wall();
-    abandon_history(std::exchange(shipper_, nullptr)->history(),
-                    "a copy of this cluster has used the same archive");
+    abandon_history(std::exchange(shipper_, nullptr)->history(), kSharedWithClone);
   }
   if (keeper_ && shipper_->broken() != LogShipper::Break::none) {
     const auto broken = std::exchange(shipper_, nullptr);
@@ -96,6 +96,12 @@ void ArchiveSession::choose_history(const HistoryEnds& found) {
   const bool is_ahead = furthest != nullptr && furthest->index() > context_.applier.applied();
   // Either a newer leader wrote that, or this cluster was started from an old copy of its disks.
   if (is_ahead && context_.now() < began_ + kDeposedWithin * context_.election_timeout) return;
+  if (found.is_cloned && furthest != nullptr) {
+    clones_.note_record(true);
+    clones_.take_need_for_history();
+    abandon_history(furthest->tail.history, kSharedWithClone);
+    return start_history();
+  }
   if (const HistoryEnd* end = context_.continuable(found)) {
     context_.log(LogLevel::info, fmt::format("continuing history {} after index {}",
                                              end->tail.history, end->index().value));

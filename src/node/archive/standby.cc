@@ -84,6 +84,7 @@ void ArchiveStandby::search() {
 void ArchiveStandby::note(const HistoryEnds& found, const HistoryQuery& query) {
   const TimePoint now = context_.now();
   if (found.has_history) no_history_.reset();
+  if (found.is_cloned) return context_.hold_log_after(query.applied);
   const HistoryEnd* end = context_.continuable(found);
   if (end == nullptr) {
     if (!found.ends.empty() && found.ends.front().index() > query.applied)
