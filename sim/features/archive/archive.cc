@@ -55,6 +55,10 @@ struct SimArchive::Bucket {
 
   void observe(std::size_t number, const std::string& key, const SimStore::Object* next) {
     changed = true;
+    if (next != nullptr && key.contains(".cloned-"))
+      world.violations().report(world.now(), "archive is described wrongly",
+                                fmt::format("{} stored {}, although the cluster has no clone",
+                                            world.machine(number).name(), key));
     const auto parsed = archive_name_of(key);
     if (!parsed) return;  // It is one of the marks of node/archive/cluster_marks.h.
     const node::ObjectName& name = *parsed;
@@ -98,7 +102,17 @@ struct SimArchive::Bucket {
     world.part<SimArchive>().damage(victim, rng.chance(1, 2));
   }
 
+  // The mark holds no data, so the oracles excuse nothing for this damage.
+  void damage_leader_mark() {
+    const std::string prefix = std::string(kArchivePrefix) + ".leader-";
+    const auto mark = store.objects().lower_bound(prefix);
+    if (mark == store.objects().end() || !mark->first.starts_with(prefix)) return;
+    std::string& bytes = mark->second.bytes;
+    bytes[mark_rng.below(bytes.size())] ^= 1;
+  }
+
   void inject_faults(SimArchive& archive) {
+    if (mark_rng.chance(1, 40)) damage_leader_mark();
     if (damages_bases) return;
     if (damages_left == 0 || store.objects().empty() || !rng.chance(1, 8)) return;
     --damages_left;
@@ -173,6 +187,7 @@ struct SimArchive::Bucket {
 
   World& world;
   Rng rng = world.rng().derive("archive faults");
+  Rng mark_rng = rng.derive("leader mark");
   node::ArchivePolicy policy;
   SimStore store;
   ArchiveOracle oracle;

@@ -13,4 +13,5 @@
 {"archive uploads in a loop", Topic::liveness,
  "A leader starts no base before one is due, unless an object was damaged."},
 {"archive is described wrongly", Topic::database,
- "An archive's events and its verification agree with what a restore gives."},
+ "An archive's events and its verification agree with what a restore gives, and it records "
+ "no clone unless one has run."},

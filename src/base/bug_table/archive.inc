@@ -42,6 +42,7 @@
 {"lost_key_blocks_archive", "archiving does not resume after a key was declared lost"},
 {"clone_of_archive_unnoticed", "a leader does not notice a cluster with its ID in its archive"},
 {"cloned_history_continued", "a node continues a history although its archive records a clone"},
+{"damaged_mark_taken_for_clone", "a leader takes its own damaged mark for that of a clone"},
 {"clone_of_backup_unnoticed", "a leader does not notice backups of another cluster with its ID"},
 {"late_upload_taken_for_clone", "a leader takes a deposed leader's late upload for that of a clone"},
 {"history_key_drops_successor", "a recovery with a history key ignores that cluster's successor"},

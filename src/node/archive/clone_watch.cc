@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <charconv>
+#include <string_view>
 
 #include "base/bugs.h"
+#include "base/hash.h"
 #include "node/common/lineage.h"
 #include "node/consensus/consensus.h"
 
@@ -18,13 +20,33 @@ struct TokenReading {
   bool is_cloned = false;
 };
 
+std::string with_token_checksum(std::string_view text) {
+  return fmt::format("{} {:016x}\n", text, hash64(text));
+}
+
+// A node that leaves service and returns within its term must write the same token again, because
+// its earlier upload may still arrive.
+std::string make_leader_token(Term term, const Rng& rng) {
+  return with_token_checksum(
+      fmt::format("{} {:016x}", term.value, rng.derive("leader token", term.value).next()));
+}
+
+// Returns nullopt if the token is absent or damaged.
+std::optional<Term> term_of_token(std::string_view token) {
+  const bool is_intact = token == with_token_checksum(token.substr(0, token.rfind(' ')));
+  if (!is_intact && !LOCKSTEP_BUG(damaged_mark_taken_for_clone)) return std::nullopt;
+  Term term;
+  std::from_chars(token.data(), token.data() + token.size(), term.value);
+  return term;
+}
+
 }  // namespace
 
 CloneWatch::CloneWatch(ArchiveContext& context)
     : context_(context),
       cluster_(to_string(context.cluster())),
       term_(context.consensus.core().term()),
-      token_(fmt::format("{} {:016x}\n", term_.value, context.rng.next())),
+      token_(make_leader_token(term_, context.rng)),
       job_(context) {}
 
 void CloneWatch::tick() {
@@ -68,10 +90,9 @@ void CloneWatch::read() {
         const std::string& token = found->token;
         if (token == token_ || LOCKSTEP_BUG(clone_of_archive_unnoticed)) return;
         written_with_.reset();
-        Term other;
-        std::from_chars(token.data(), token.data() + token.size(), other.value);
+        const std::optional<Term> other = term_of_token(token);
         is_suspicious_ =
-            !is_cloned_ && (other >= term_ || LOCKSTEP_BUG(late_upload_taken_for_clone));
+            other && !is_cloned_ && (*other >= term_ || LOCKSTEP_BUG(late_upload_taken_for_clone));
       });
 }
 

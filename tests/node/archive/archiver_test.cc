@@ -269,6 +269,20 @@ TEST_F(Archiving, a_corrupt_part_is_found_and_replaced_also_in_an_idle_cluster) 
   EXPECT_EQ(catalog().at(0).bases.size(), 1U);
 }
 
+TEST_F(Archiving, a_leader_replaces_its_damaged_mark_and_reports_no_clone) {
+  start(1);
+  const auto mark = store().objects().lower_bound(std::string(kArchivePrefix) + ".leader-");
+  ASSERT_TRUE(mark != store().objects().end() && mark->first.contains(".leader-"));
+  std::string& bytes = mark->second.bytes;
+  const std::string intact = bytes;
+  for (std::size_t at = 0; at < intact.size(); ++at) {
+    bytes[at] ^= 1;
+    ASSERT_TRUE(until([&] { return bytes == intact; }, seconds(10))) << at;
+  }
+  EXPECT_EQ(archive().warning, "");
+  expect_unbroken();
+}
+
 TEST_F(Archiving, a_listing_that_shows_nothing_is_an_error_and_causes_no_upload) {
   start(1);
   store().options().listing_delay = seconds(1000);
