@@ -11,7 +11,7 @@
 namespace lockstep::sim::hrana {
 
 ClusterWatch::ClusterWatch(World& world, Duration idle_limit)
-    : world_(world), idle_limit_(idle_limit), idle_since_(world.size()) {
+    : world_(world), idle_limit_(idle_limit), idle_since_(world.size()), followed_(world.size()) {
   world.on_step.listen([this](const Machine& machine) { after_step(machine); });
 }
 
@@ -23,6 +23,10 @@ void ClusterWatch::after_step(const Machine& machine) {
   if (!machine.running()) return;
   const raft::Core& core = machine.node().core();
   counts_.newest_term = std::max(counts_.newest_term, core.term());
+  std::optional<Term>& followed = followed_[machine.number()];
+  const auto follows = core.leader() ? std::optional(core.term()) : std::nullopt;
+  if (followed && followed != follows) ++counts_.lost_leaders;
+  followed = follows;
   // A node cannot reach the owner of a stream that it does not know as a member.
   if (core.membership().members.size() != world_.size()) ++counts_.node_changes;
   if (core.role() != raft::Role::leader) return;

@@ -34,6 +34,8 @@ class ClusterWatch {
   Moment counts_;
   // By machine, and by its clock: since when the holder of its writer has had no statement.
   std::vector<std::optional<TimePoint>> idle_since_;
+  // By machine: the term of the leader that it knows, if it knows one.
+  std::vector<std::optional<Term>> followed_;
 };
 
 }  // namespace lockstep::sim::hrana

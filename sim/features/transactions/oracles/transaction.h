@@ -28,6 +28,7 @@ struct Moment {
   bool is_version_2 = true;            // Every running node knows that it is committed.
   // These only grow. Two moments with the same count had no such event between them.
   std::uint64_t node_changes = 0;      // A node started or ended, or the members changed.
+  std::uint64_t lost_leaders = 0;      // A node stopped following the leader that it knew.
   std::uint64_t concurrent_steps = 0;  // A leader ran in concurrent mode.
   std::uint64_t locking_steps = 0;     // A leader ran in the default mode.
   std::uint64_t suspended_steps = 0;   // A leader ran while a transaction was suspended.

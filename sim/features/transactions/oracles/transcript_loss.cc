@@ -69,6 +69,9 @@ bool Transcript::is_baton_portable() const {
 // or may be out of reach.
 bool Transcript::may_be_lost() const {
   if (call_.baton.empty() || (is_baton_portable() && is_autocommit())) return false;
+  // A lagging node relays a portable baton to the leader that it knows. It gives up the request
+  // when it stops following that leader, which can be long after the election.
+  if (is_baton_portable() && sent_.lost_leaders != now_.lost_leaders) return true;
   return options_.forgets_batons || baton_uses_ > 1 ||
          last_answered_.node_changes != now_.node_changes ||
          elapsed(sent_, now_) >= options_.owner_timeout ||
