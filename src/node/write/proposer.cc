@@ -134,7 +134,10 @@ wire::Stamp Proposer::next_stamp() {
 }
 
 void Proposer::order_read(AnswerFn done) {
-  if (closed_ || (!execution_.is_held() && std::ranges::none_of(queue_, is_hold)))
+  // When a takeover ends, the transactions that it has collected pass everything in the queue.
+  const bool may_wait_for_stream =
+      execution_.is_held() || std::ranges::any_of(queue_, is_hold) || awaits_takeover_;
+  if (closed_ || awaits_restore() || !may_wait_for_stream)
     return write(wire::CommandWriter(wire::CommandKind::strong_read, false, false, {}).take(),
                  std::move(done));
   append_empty(std::move(done));

@@ -51,6 +51,20 @@ TEST_F(Failover, an_open_transaction_gets_the_writer_back_before_other_writes) {
   EXPECT_EQ(values(), "a,b," + random + ",kept,new");
 }
 
+TEST_F(Failover, a_strong_read_does_not_wait_for_a_transaction_that_is_being_taken_over) {
+  begin_at_follower();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
+  replace_leader();
+  const auto has_succeeded = std::make_shared<bool>(false);
+  world->machine(leader_).as_step([&](node::Node& node) {
+    node.read(node::ReadLevel::strong, command_of("SELECT count(*) FROM t"), seconds(10),
+              [has_succeeded](const auto& answer) { *has_succeeded = answer.has_value(); });
+  });
+  EXPECT_TRUE(until([&] { return *has_succeeded; }, seconds(1)));
+  EXPECT_EQ(run(id, "COMMIT"), "ok");
+}
+
 TEST_F(Failover, a_commit_whose_reply_is_lost_takes_effect_once) {
   begin_at_follower();
   world->network().set_cut(leader_, *owner_, true);
