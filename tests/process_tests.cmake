@@ -9,8 +9,8 @@ endif()
 
 # Most tests mostly wait, and share no port or file, so they run beside each other. These run alone, because they
 # measure delays or memory under their own load, rebuild the programs, or use Docker and network namespaces.
-set(runs_alone "^chaos\\." "^(asan|tsan)\\.load" "^deploy\\.(image|image_parts|kubernetes|package)$" "^docs\\.readme"
-    "^cluster\\.(auth|endless_write|hostile_http|hostile_peer|long_write|overlapping_reads|rolling_restart)$")
+set(runs_alone "^chaos\\." "^(asan|tsan)\\.load" "^packaging\\.(image|image_parts|kubernetes|package)$"
+    "^docs\\.readme" "^cluster\\.(auth|endless_write|hostile_http|hostile_peer|long_write|overlapping_reads|rolling_restart)$")
 list(JOIN runs_alone "|" runs_alone)
 # ci/test gives CTest two slots for each core. A test that mostly waits takes one. These keep one core busy, and take
 # two, like the unit tests.
@@ -82,11 +82,13 @@ lockstep_ci_test(mutation.bugs 16 ci/teeth --minutes 14)
 lockstep_ci_test(chaos.compose 10 tests/e2e/faults/compose_test)
 lockstep_ci_test(chaos.swarm 14 tests/e2e/faults/chaos_test)
 lockstep_ci_test(chaos.report 10 tests/e2e/faults/report_test)
-lockstep_ci_test(deploy.console 10 tests/e2e/console/console_test)
+lockstep_ci_test(console.browser 10 tests/e2e/console/console_test)
+lockstep_ci_test(discovery.nodes 20 tests/deploy/discovery_test)
 file(GLOB deployment_tests CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/tests/deploy/*_test)
+list(REMOVE_ITEM deployment_tests tests/deploy/discovery_test)
 foreach(script ${deployment_tests})
   string(REGEX REPLACE "^.*/(.*)_test$" "\\1" name ${script})
-  lockstep_ci_test(deploy.${name} 20 ${script})
+  lockstep_ci_test(packaging.${name} 20 ${script})
 endforeach()
 
 file(GLOB fuzzers CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/fuzz/fuzz_*.cc)

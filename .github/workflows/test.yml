@@ -36,4 +36,4 @@ jobs:
       - name: Build and test
         run: |
           git config --global --add safe.directory "$PWD"
-          ./ci/test
+          LOCKSTEP_WERROR=ON ./ci/test

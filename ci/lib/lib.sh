@@ -22,13 +22,18 @@ require_go() {
 }
 
 # build_preset PRESET [-DOPTION...] TARGET...: configures and builds. The target `programs` stands
-# for every program, `all` for the tests as well. The variables LOCKSTEP_SQLITE and
-# LOCKSTEP_SQLITE_DEFENCES set the CMake options of the same names, which the build folder keeps.
+# for every program, `all` for the tests as well. The variables LOCKSTEP_SQLITE,
+# LOCKSTEP_SQLITE_DEFENCES and LOCKSTEP_WERROR set the CMake options of the same names. The build folder keeps the first
+# two. Users build the preset `release`, so there it also keeps the third, which is OFF at first.
 # The build may fall back to Debian 13's SQLite, unless LOCKSTEP_SQLITE_FALLBACK is OFF.
 build_preset() {
   local preset=$1 options=("-DLOCKSTEP_SQLITE_FALLBACK=${LOCKSTEP_SQLITE_FALLBACK:-ON}") targets=() target name
   shift
-  for name in LOCKSTEP_SQLITE LOCKSTEP_SQLITE_DEFENCES; do
+  if [[ $preset == release ]]; then
+    local LOCKSTEP_WERROR=${LOCKSTEP_WERROR:-$(cached_option build/release LOCKSTEP_WERROR)}
+    LOCKSTEP_WERROR=${LOCKSTEP_WERROR:-OFF}
+  fi
+  for name in LOCKSTEP_SQLITE LOCKSTEP_SQLITE_DEFENCES LOCKSTEP_WERROR; do
     [[ -z ${!name:-} ]] || options+=("-D$name=${!name}")
   done
   while [[ ${1:-} == -D* ]]; do

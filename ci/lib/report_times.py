@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints where the time of ci/test went, and warns of work that exceeds its budget of CPU time.
+"""Prints where the time of ci/test went.
 
 Usage: report_times.py FILE SECONDS, where SECONDS is the duration of the whole run. A line of FILE
 has four fields, separated by tabs: the step; the test, or nothing for the step itself; the real,
@@ -8,8 +8,6 @@ user and system time; and the exit code. The exit code is 1 if a step has failed
 import sys
 from dataclasses import dataclass
 from pathlib import Path
-
-BUDGETS = Path(__file__).with_name("cpu_budgets.txt")
 
 
 @dataclass
@@ -27,25 +25,14 @@ def parse(line: str) -> Timing:
     return Timing(step, test, real, user + system, code != "0")
 
 
-def read_budgets() -> dict[str, int]:
-    pairs = (line.split(maxsplit=1) for line in BUDGETS.read_text().splitlines()
-             if not line.startswith("#"))
-    return {name: int(seconds) for seconds, name in pairs}
-
-
 def main() -> int:
     timings = [parse(line) for line in Path(sys.argv[1]).read_text().splitlines()]
     steps = [timing for timing in timings if not timing.test]
-    budgets = read_budgets()
-    warnings = []
 
     def show(depth: int, name: str, parts: list[Timing]) -> None:
         real, cpu = sum(part.real for part in parts), sum(part.cpu for part in parts)
         result = ": FAILED" if any(part.failed for part in parts) else ""
         print(f"{real:6.0f} {cpu:6.0f}  {'  ' * depth}{name}{result}")
-        if cpu > budgets.get(name, cpu):
-            warnings.append(f"warning: '{name}' took {cpu:.0f} s of CPU time, and its budget in "
-                            f"{BUDGETS.name} is {budgets[name]} s. Find what has grown.")
 
     print("\n== times in seconds. Steps overlap, and so do tests. A step's CPU time includes its "
           "unit tests.\n  real    CPU")
@@ -57,8 +44,7 @@ def main() -> int:
             show(1, f"section {section}", members)
             for test in sorted(members, key=lambda test: -test.cpu):
                 show(2, test.test, [test])
-    print(f"{int(sys.argv[2]):6d} {sum(step.cpu for step in steps):6.0f}  in all", *warnings,
-          sep="\n")
+    print(f"{int(sys.argv[2]):6d} {sum(step.cpu for step in steps):6.0f}  in all")
     return 1 if any(step.failed for step in steps) else 0
 
 
