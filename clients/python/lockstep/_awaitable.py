@@ -56,12 +56,12 @@ def opening(closes: bool = True) -> Callable[[Callable[P, Coroutine[Any, Any, T]
         @functools.wraps(function)
         def wrapper(*arguments: P.args, **options: P.kwargs) -> Opening[T]:
             return Opening(function(*arguments, **options), closes)
-        _mark_as_coroutine_function(wrapper)
+        mark_as_coroutine_function(wrapper)
         return wrapper
     return decorate
 
 
-def _mark_as_coroutine_function(function: Any) -> None:
+def mark_as_coroutine_function(function: Any) -> None:
     """unittest.mock and asgiref treat a function as asynchronous only if it has this mark."""
     if mark := getattr(inspect, "markcoroutinefunction", None):  # It came with Python 3.12.
         mark(function)

@@ -29,9 +29,16 @@ def _needs_transaction(sql: Sql) -> bool:
     return sql.kind is not Kind.READ and not sql.setting
 
 
+def _writes_rows(sql: Sql) -> bool:
+    return sql.changes_rows or (sql.word == "with" and sql.kind is Kind.WRITE)
+
+
 class ReadCommittedStream(Stream):
     """Behaves like Stream, except in a transaction that begin_at_first_write() has opened."""
 
+    # If this is set, DDL and PRAGMAs that precede the first change of rows take effect by
+    # themselves, as with the sqlite3 module. Inside a savepoint they still begin the transaction.
+    commits_early_ddl = False
     _postponed_begin: Sql | None = None
     _savepoints: tuple[tuple[str, Statement], ...] = ()  # With their names in lower case.
 
@@ -85,9 +92,16 @@ class ReadCommittedStream(Stream):
             self._savepoints = self._savepoints[:depths[-1] + (sql.kind is Kind.ROLLBACK_TO)]
         return bool(depths)
 
+    def _begins_transaction(self, sql: Sql) -> bool:
+        if self.commits_early_ddl and not self._savepoints and (
+                sql.setting or (sql.kind is Kind.WRITE and not _writes_rows(sql))):
+            return False
+        return _needs_transaction(sql)
+
     def run(self, statements: list[Statement], results: list[Result]) -> None:
         begin, savepoints = self._postponed_begin, self._savepoints
-        if begin is None or self._failure or any(_needs_transaction(sql) for sql, _ in statements):
+        if begin is None or self._failure or any(
+                self._begins_transaction(sql) for sql, _ in statements):
             self.begin_now()
             return super().run(statements, results)
         self.rollback()  # The server has no transaction, so this sends nothing.

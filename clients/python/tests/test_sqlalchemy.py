@@ -1,4 +1,5 @@
 """The SQLAlchemy dialect and Alembic. The tests work with SQLAlchemy 1.4 and 2.0."""
+import contextlib
 import datetime
 import sqlite3
 import threading
@@ -11,7 +12,7 @@ from sqlalchemy import orm
 
 import lockstep
 from lockstep.sqlalchemy import run_transaction
-from nested_blocks import Program
+from nested_blocks import Failed, Program
 from support import HAS_FAULTS, OPTIONS, URLS, USER_TABLES, ClusterTest
 
 Base = orm.declarative_base()
@@ -295,6 +296,69 @@ class Contention(EngineTest):
     def test_generated_blocks_at_read_committed_see_commits_and_roll_back_whole(self):
         with self.accounts(query=self.READ_COMMITTED).kw["bind"].connect() as connection:
             Program(self, Framework(connection), self.other).check(seeds=40)
+
+    def kept_after_rollback(self, engine, form, statements):
+        """Returns the names and the user_version that the statements have left."""
+        with engine.begin() as connection:
+            for sql in ("DROP TABLE IF EXISTS new", "CREATE TABLE IF NOT EXISTS old(a)",
+                        "PRAGMA user_version = 0"):
+                connection.exec_driver_sql(sql)
+        with contextlib.suppress(Failed), contextlib.ExitStack() as stack:
+            opened = form(engine, stack.enter_context)
+            for sql in statements:
+                opened.execute(sa.text(sql))
+            raise Failed
+        with engine.connect() as connection:
+            return (*connection.exec_driver_sql(USER_TABLES).scalars(),
+                    connection.exec_driver_sql("PRAGMA user_version").scalar())
+
+    def test_early_ddl_at_read_committed_commits_as_on_a_file_unless_begin_was_called(self):
+        def after(step, start):
+            def form(engine, enter):
+                step(opened := start(engine, enter), enter)
+                return opened
+            return form
+
+        def connect(engine, enter):
+            return enter(engine.connect())
+
+        def session(engine, enter):
+            return enter(orm.Session(engine, future=True))
+
+        def begin(opened, _):
+            opened.begin()
+
+        def migrate(engine, enter):
+            operations = Operations(MigrationContext.configure(connect(engine, enter)))
+            operations.get_bind().exec_driver_sql("SELECT 1")
+            return operations
+        implicit = [connect, session, lambda e, enter: session(connect(e, enter), enter)]
+        explicit = [lambda e, enter: enter(e.begin()), migrate,
+                    lambda e, enter: enter(orm.sessionmaker(e).begin()),
+                    lambda e, enter: session(enter(e.begin()), enter),
+                    after(begin, implicit[2])]
+        for start in connect, session:
+            implicit += [after(lambda opened, _: opened.begin().commit(), start),
+                         after(lambda opened, _: opened.begin_nested().commit(), start)]
+            explicit += [after(begin, start),
+                         after(lambda opened, enter: enter(opened.begin()), start),
+                         after(lambda opened, enter: enter(opened.begin_nested()), start)]
+        ddl = ["SELECT * FROM old", "DROP TABLE old", "PRAGMA user_version = 7",
+               "CREATE TABLE new(a)"]
+        engine = self.engine(query=self.READ_COMMITTED)
+        file = sa.create_engine("sqlite://", future=True)
+        self.closers.append(file.dispose)
+        for number, form in enumerate(implicit):
+            for statements in ddl, [*ddl, "INSERT INTO new VALUES (1)", "DROP TABLE new"], [
+                    "DELETE FROM old", *ddl]:
+                self.assertEqual(self.kept_after_rollback(engine, form, statements),
+                                 self.kept_after_rollback(file, form, statements), number)
+        for number, form in enumerate(explicit):
+            # This PRAGMA restarts the transaction, except inside a savepoint.
+            self.assertEqual(self.kept_after_rollback(
+                engine, form, ["PRAGMA foreign_keys = ON", *ddl]), ("old", 0), number)
+        self.assertEqual(self.kept_after_rollback(
+            engine, connect, ["WITH c AS (SELECT 1) DELETE FROM old", *ddl]), ("old", 0))
 
     def test_the_level_of_the_url_returns_after_another_was_set(self):
         engine = self.engine(query=self.READ_COMMITTED)

@@ -71,13 +71,17 @@ def _as_migration(method: Callable[..., Any]) -> Callable[..., Any]:
     return wrapper
 
 
+def is_migrating(connection: Connection) -> bool:
+    return connection in _migrating
+
+
 def leftovers_if_migrating(connection: Connection) -> Leftovers | None:
     def has_expression(index: SchemaObject, _: bool) -> bool:
         """Alembic's rebuild keeps all other indexes, because SQLAlchemy can reflect them."""
         return bool(connection.execute("SELECT 1 FROM pragma_index_info(?) WHERE name IS NULL",
                                        (index.name,)).fetchall())
 
-    return Leftovers(connection, has_expression) if connection in _migrating else None
+    return Leftovers(connection, has_expression) if is_migrating(connection) else None
 
 
 def _is_candidate(batch: Any) -> bool:

@@ -2,7 +2,8 @@
 
 The sqlite3 module begins a transaction only before a change of rows. Here it begins where
 SQLAlchemy begins it, so that reads, DDL and savepoints belong to it. At the level READ
-COMMITTED, the reads before its first write do not.
+COMMITTED, the reads before its first write do not. Neither does the DDL before that write, unless
+the application has called begin() or Alembic is running.
 """
 from __future__ import annotations
 
@@ -22,6 +23,7 @@ import lockstep
 
 from .._sql import Sql, parse
 from . import _batch_mode, _checks, _rebuild
+from ._explicit_begin import is_explicit_begin
 from ._url import LEVELS, parse_url
 
 _CONFLICT_ADVICE = (". Use lockstep.sqlalchemy.run_transaction(), or add "
@@ -164,8 +166,21 @@ class LockstepDialect(SQLiteDialect_pysqlite):
             self._get_table_sql(connection, table_name, schema=schema, **options) or "")
 
     def do_begin(self, pooled: Any) -> None:
+        self._begin(pooled, is_explicit_begin())
+
+    def _begin(self, pooled: Any, is_explicit: bool) -> None:
         _batch_mode.install_if_alembic_is_loaded()
-        connection, state = _unwrap(pooled)
+        connection = _unwrap(pooled)[0]
+        connection._stream.commits_early_ddl = not (
+            is_explicit or _batch_mode.is_migrating(connection))
+        self._open_transaction(connection)
+
+    def include_ddl(self, pooled: Any) -> None:
+        """Makes DDL belong to the open transaction also before its first write."""
+        _unwrap(pooled)[0]._stream.commits_early_ddl = False
+
+    def _open_transaction(self, connection: lockstep.Connection) -> None:
+        state = _unwrap(connection)[1]
         if connection.in_transaction or _is_autocommit(connection):
             return
         if state.level == "READ COMMITTED" and not state.is_retried:
@@ -177,7 +192,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         """Follows do_begin() in run_transaction(). Returns whether a transaction is open."""
         connection, state = _unwrap(pooled)
         state.is_retried = True
-        self.do_begin(connection)
+        self._open_transaction(connection)
         connection._stream.begin_now()
         if is_exclusive and connection.in_transaction and connection._stream.can_restart:
             _keep_writes_of_reads(connection)
@@ -215,6 +230,8 @@ class LockstepDialect(SQLiteDialect_pysqlite):
     def do_execute(self, cursor: lockstep.Cursor, statement: str, parameters: Any,
                    context: Any = None) -> None:
         connection, sql = cursor.connection, parse(statement)
+        if _batch_mode.is_migrating(connection):
+            self.include_ddl(connection)  # Alembic takes over a transaction that it finds open.
         if sql.word == "drop":
             schema, tables = _rebuild.tables_at_risk(connection, statement)
             if tables:
@@ -244,7 +261,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
                 with _without_transaction(connection):
                     cursor.execute(sql.text, parameters)
             finally:
-                self.do_begin(connection)
+                self._open_transaction(connection)
             return
         if sql.setting:
             if not sql.turns_on and _rebuild.has_foreign_keys(connection):

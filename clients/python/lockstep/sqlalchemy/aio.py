@@ -25,6 +25,7 @@ from .._cursor import Cursor
 from .._worker import Worker
 from ._connection import ListenedConnection
 from ._dialect import LockstepDialect, _unwrap
+from ._driver_connection import DriverConnection
 from ._retry import run_attempts
 
 __all__ = ["AsyncLockstepDialect", "run_transaction"]
@@ -101,17 +102,20 @@ class _Connection(ListenedConnection):
         # From now on the thread ends with `connection`, so it must not keep that alive.
         driver._finalizer.detach()
         driver._worker.closer = functools.partial(connection._stream.rollback, closes=True)
+        driver.__class__ = DriverConnection
         connection._worker, connection.driver_connection = driver._worker, driver
         return connection  # type: ignore[no-any-return]
 
     @functools.cached_property
     def driver_connection(self) -> aio.Connection:
         """The same connection with the methods of lockstep.aio."""
-        return aio.Connection(self, self._worker)
+        return DriverConnection(self, self._worker)
 
     def run_async(self, function: Callable[[aio.Connection], Awaitable[T]]) -> T:
         """Lets a listener await a coroutine of `driver_connection`."""
-        result: T = await_only(function(self.driver_connection))
+        async def call() -> T:
+            return await function(self.driver_connection)
+        result: T = await_only(call())
         return result
 
     def cursor(self, factory: Any = _Cursor) -> Any:
@@ -214,7 +218,7 @@ class AsyncLockstepDialect(LockstepDialect):
             self._await_rollback(connection)
 
     # Each of these runs whole on the thread, so a cancellation cannot separate its steps.
-    do_begin = _with_pooled(LockstepDialect.do_begin)
+    _begin = _with_pooled(LockstepDialect._begin)
     begin_serializable = _with_pooled(LockstepDialect.begin_serializable)
     do_commit = _with_pooled(LockstepDialect.do_commit, must_run=True)
     _await_rollback = _with_pooled(LockstepDialect.do_rollback, cleans_up=True)
