@@ -54,9 +54,9 @@ export class Cluster {
     this.settings = readSettings(hosts, options);
     this.router = new Router(this.settings);
     this.session = new Session(this.settings.readLevel);
-    const { timeoutMs, pragmas } = this.settings;
+    const { timeoutMs, pragmas, onWarning } = this.settings;
     const services = { router: this.router, session: this.session, keys: new Keys(), timeoutMs };
-    const transport = new Transport(services, this.writeLock, pragmas);
+    const transport = new Transport(services, this.writeLock, pragmas, onWarning);
     this.url = this.settings.urls[0] as string;
     this.fetch = (input, init) => transport.fetch(input, init);
   }

@@ -19,7 +19,7 @@ export interface ClusterOptions {
   nodeTimeoutMs?: number;
   /** Sends the HTTP requests, in place of the global `fetch`. It must honour `signal` and `redirect`. */
   fetch?: (url: string, init: RequestInit) => Promise<Response>;
-  /** Gets the warnings about a change of cluster, in place of `console.warn`. */
+  /** Gets the warnings about a change of cluster and about `migrate()`, in place of `console.warn`. */
   onWarning?: (message: string) => void;
 }
 

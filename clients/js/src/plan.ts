@@ -1,5 +1,6 @@
 // Decides what is sent for a pipeline, so that separate streams behave like one connection to a file:
 //   - Every stream gets the Cluster's PRAGMAs. Those that a request sets are read back, so SQLite's rules apply.
+//     The exception is libSQL's migrate(), whose own values of foreign_keys last only for its stream.
 //   - A stream that starts with BEGIN is a transaction. After its end, a statement fails instead of committing.
 //   - A statement that relies on the state of another stream is refused.
 // Every doubt counts as "may commit". A wrong guess cannot double a commit, because every request has a key.
@@ -48,6 +49,8 @@ export class Plan {
   /** The request closes its stream, and at most rolls back the stream's transaction before that. */
   readonly onlyAbandons: boolean;
   readonly onlySetsPragmas: boolean;
+  /** The request is that of libSQL's migrate(). */
+  readonly isMigration: boolean;
 
   private readonly state: StreamState;
   private readonly isOneShot: boolean;
@@ -64,6 +67,9 @@ export class Plan {
     this.state = { ...before };
     this.isOneShot = !original.baton && closes(original);
     this.rewrites = original.requests.map((request) => this.planOperation(request));
+    this.isMigration = isMigration(original);
+    // If foreign keys stayed on, a later REPLACE or DELETE would cascade in a program that never asked for that.
+    if (this.isMigration) this.assigned.delete("foreign_keys");
     const requests = original.requests.map((request, index) => this.rewrites[index]?.operation ?? request);
     if (this.assigned.size > 0) {
       const steps = [...this.assigned].map((name) => ({ stmt: { sql: pragmaQuery(name), want_rows: true } }));
@@ -230,6 +236,15 @@ export class Plan {
     if (typeof text === "string") return { text, statements: splitStatements(text) };
     return this.state.stored.get(source?.sql_id) ?? UNSEEN;
   }
+}
+
+/** No other call of libSQL's client sends a batch that has statements around its transaction. */
+function isMigration({ baton, requests }: PipelineBody): boolean {
+  const work = requests.filter(({ type }) => type === "execute" || type === "batch" || type === "sequence");
+  const steps = !baton && work.length === 1 ? work[0]?.batch?.steps ?? [] : [];
+  const runs = (step: Step | undefined, sql: RegExp): boolean => !step?.condition && sql.test(`${step?.stmt?.sql}`);
+  return runs(steps[0], /^PRAGMA foreign_keys ?= ?off$/i) && runs(steps[1], /^BEGIN\b/i) &&
+    runs(steps[steps.length - 1], /^PRAGMA foreign_keys ?= ?on$/i);
 }
 
 function withLock(text: string, statements: readonly Statement[]): string {

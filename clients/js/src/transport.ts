@@ -33,15 +33,20 @@ const REFUSED_HEADERS = {
   "authorization": "pass user and password to the Cluster, and no authToken to createClient",
   "idempotency-key": "the client makes its own keys",
 };
+const MIGRATION_WARNING = "migrate() leaves foreign keys as it found them, whereas on a file it turns them on. This " +
+  "program has chosen no value, so the cluster's setting applies, which is off by default. Pass foreignKeys: true " +
+  "or foreignKeys: false to the Cluster";
 
 export class Transport {
   private readonly streams = new Map<unknown, Stream>();
   private hasChangedRows = false;
+  private hasWarnedOfMigration = false;
   // A running request that only sets PRAGMAs. On a file they apply at once, even if their call is not awaited.
   private setting: Promise<unknown> | undefined;
 
   /** `pragmas` is replaced and never changed, because a running request keeps the values that it began with. */
-  constructor(private readonly services: Services, private readonly writeLock: WriteLock, private pragmas: Pragmas) {}
+  constructor(private readonly services: Services, private readonly writeLock: WriteLock, private pragmas: Pragmas,
+    private readonly warn: (message: string) => void) {}
 
   async fetch(input: string | URL | Request, init?: RequestInit): Promise<Response> {
     const isRequest = typeof input === "object" && "text" in input;
@@ -75,6 +80,10 @@ export class Transport {
       return plan.onlyAbandons ? { status: 200, body: abandonedResponse(body) } : expired(body, EXPIRED);
     }
     if (plan.refusal) return refusal(400, "INVALID_REQUEST", plan.refusal);
+    if (plan.isMigration && !this.pragmas.has("foreign_keys") && !this.hasWarnedOfMigration) {
+      this.hasWarnedOfMigration = true;
+      this.warn(MIGRATION_WARNING);
+    }
     this.streams.delete(body.baton);
     this.hasChangedRows ||= plan.changesRows;
     const call = new Call(this.services, {

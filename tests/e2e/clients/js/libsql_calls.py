@@ -47,6 +47,7 @@ class OnFile:
 
     def run(self, method: str, statements: Any, end: str = "", is_pipelined: bool = False) -> Any:
         self.has_committed = False
+        foreign_keys, = self.db.execute("PRAGMA foreign_keys").fetchone()
         if method == "migrate":
             self.db.execute("PRAGMA foreign_keys=off")
         if method == "transaction":
@@ -65,8 +66,8 @@ class OnFile:
         else:
             outcome = self.statements(method, statements, False)
         self.db.rollback()
-        if method == "migrate":
-            self.db.execute("PRAGMA foreign_keys=on")
+        if method == "migrate":  # libSQL on a file turns them on, and the client must not.
+            self.db.execute(f"PRAGMA foreign_keys={foreign_keys}")
         return outcome
 
     def statements(self, method: str, statements: list[str], needs_transaction: bool) -> Any:
