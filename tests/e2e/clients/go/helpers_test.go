@@ -17,6 +17,7 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -34,12 +35,14 @@ func dsn(options ...string) string {
 
 func open(t *testing.T, options ...string) *sql.DB {
 	t.Helper()
+	checkWriterAtEnd(t)
 	db := must(sql.Open("lockstep", dsn(options...)))
 	t.Cleanup(func() { db.Close() })
 	return db
 }
 
 func openConfig(t *testing.T, config lockstep.Config) *sql.DB {
+	checkWriterAtEnd(t)
 	db := sql.OpenDB(must(lockstep.NewConnector(config)))
 	t.Cleanup(func() { db.Close() })
 	return db
@@ -117,13 +120,34 @@ func expect(t *testing.T, db session, text, wanted string, args ...any) {
 	}
 }
 
-// writerIsFree fails if another transaction holds the writer. The nodes' idle timeout is longer than
-// this wait, so they do not free it by themselves.
+// writerIsFree fails if another transaction holds the writer. The nodes have no idle timeout, so
+// they do not free it by themselves.
 func writerIsFree(t *testing.T) {
 	t.Helper()
 	limited, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	ok(t, errorOf(open(t).ExecContext(limited, "BEGIN EXCLUSIVE; COMMIT")))
+	db := must(sql.Open("lockstep", dsn()))
+	defer db.Close()
+	if _, err := db.ExecContext(limited, "BEGIN EXCLUSIVE; COMMIT"); err != nil {
+		t.Fatal("another transaction still holds the writer:", err)
+	}
+}
+
+var checkedTests sync.Map
+
+// checkWriterAtEnd fails a test that leaves the writer held after it has closed its pools. The next
+// test would otherwise be the one that hangs.
+func checkWriterAtEnd(t *testing.T) {
+	if os.Getenv("LOCKSTEP_NODES") == "" || strings.HasPrefix(t.Name(), "TestFailover") {
+		return
+	}
+	topLevel, _, _ := strings.Cut(t.Name(), "/")
+	if _, isChecked := checkedTests.LoadOrStore(topLevel, true); !isChecked {
+		t.Cleanup(func() {
+			checkedTests.Delete(topLevel)
+			writerIsFree(t)
+		})
+	}
 }
 
 func waitUntil(t *testing.T, what string, condition func() bool) {

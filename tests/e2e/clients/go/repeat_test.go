@@ -4,6 +4,7 @@ package drivertests
 
 import (
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -79,13 +80,17 @@ func TestCommitAfterReadsNeedsNoNode(t *testing.T) {
 	read(t, tx, "PRAGMA table_list") // Its first word does not show that it only reads.
 	p.arm(loseRequest, "", 1000)
 	ok(t, tx.Commit())
+	writerIsFree(t)
 
 	p.arm(none, "", 0)
 	run(t, db, "BEGIN")
 	read(t, db, "SELECT random()")
 	says(t, errorOf(db.Exec("COMMIT nonsense")), "syntax error")
-	p.arm(loseRequest, "", 1000)
+	p.arm(delayRequest, "COMMIT", 1)
+	p.interceptWith(func(http.ResponseWriter, *http.Request, string) bool { panic(http.ErrAbortHandler) })
 	run(t, db, "COMMIT")
+	// The node took the writer for the statement that it could not parse, so it must learn of the end.
+	p.late()
 }
 
 // The connections' node is the leader, and is killed.
