@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Records the fixtures of a new release: its data directories, archive, backup and interface.
+"""Records the fixtures of a new release: its data directories, archive, backup and interface,
+and the clients' table of scenarios.
 
 The fixtures go to RELEASES/COMMIT, where COMMIT is what `lockstepd -version` reports. An existing
 release is never overwritten. The lists of the clients' interface need Go, tsc and the Python
@@ -18,6 +19,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from check_clients import SCENARIOS, TABLE  # noqa: E402
 from check_data import WrongData, check  # noqa: E402
 from check_interface import observe  # noqa: E402
 from observe_clients import missing_tools  # noqa: E402
@@ -231,6 +233,8 @@ def record(binaries, commit, target, first_port, skipped):
                 for number, fixture in enumerate(FIXTURES)]
     for job in jobs:
         job.result()
+    (target / "clients").mkdir()
+    shutil.copy(SCENARIOS / TABLE, target / "clients")
     (target / "surface/flags").mkdir(parents=True)
     for name, lines in observe(binaries, skipped).items():
         folder = "surface/flags" if name.startswith("flags-") else "surface"

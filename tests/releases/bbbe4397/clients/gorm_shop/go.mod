@@ -1,0 +1,16 @@
+module shop
+
+go 1.23
+
+require (
+	gorm.io/gorm v1.31.2
+	lockstep v0.0.0
+)
+
+require (
+	github.com/jinzhu/inflection v1.0.0 // indirect
+	github.com/jinzhu/now v1.1.5 // indirect
+	golang.org/x/text v0.20.0 // indirect
+)
+
+replace lockstep => ../../../../../clients/go
