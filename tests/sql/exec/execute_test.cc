@@ -182,6 +182,31 @@ TEST(Execute, a_replace_of_the_wrong_type_leaves_rows_and_indexes_intact) {
   }
 }
 
+TEST(Execute, a_replace_with_an_oversized_row_leaves_rows_and_indexes_intact) {
+  if (lockstep_sqlite3_has_internals == 0) GTEST_SKIP() << "needs SQLite's internals";
+  // The column `big` calls no function, for which SQLite would open a statement journal itself.
+  const std::string wide = "big, big FROM source";
+  Rig rig;
+  rig.run({"CREATE TABLE source(big)", "INSERT INTO source VALUES(zeroblob(33 << 20))",
+           "CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE, a, b)",
+           "CREATE TABLE c(id INTEGER PRIMARY KEY ON CONFLICT REPLACE, v UNIQUE, a, b)",
+           "CREATE TABLE inbox(v)",
+           "CREATE TRIGGER store AFTER INSERT ON inbox BEGIN REPLACE INTO t SELECT 1, 1, " + wide +
+               "; END",
+           "INSERT INTO t(id, v) VALUES(1, 10), (2, 20)", "INSERT INTO c SELECT * FROM t"});
+  for (const std::string& sql : std::vector<std::string>{
+           "REPLACE INTO t SELECT 1, 1, " + wide, "REPLACE INTO t SELECT 3, 10, " + wide,
+           "UPDATE OR REPLACE t SET id = 1, (a, b) = (SELECT " + wide + ") WHERE id = 2",
+           "INSERT INTO c SELECT 1, 1, " + wide, "INSERT INTO inbox VALUES(1)"}) {
+    EXPECT_TRUE(rig.run({"BEGIN", sql, "COMMIT"}).contains("too big")) << sql;
+    EXPECT_EQ(rig.query({"SELECT sum(t.v + c.v) AS n FROM t NOT INDEXED JOIN c USING(id)"}),
+              "n [] 60")
+        << sql;
+    for (const std::string table : {"t", "c"})
+      EXPECT_TRUE(rig.query({"PRAGMA integrity_check(" + table + ")"}).ends_with(" 'ok'")) << sql;
+  }
+}
+
 TEST(Execute, disallowed_pragmas_fail_the_whole_request) {
   Rig rig;
   for (const char* sql : {"PRAGMA journal_mode=DELETE", "pragma main.synchronous = 2",
