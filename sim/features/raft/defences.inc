@@ -7,6 +7,8 @@
  "A quorum holds an entry of an earlier term, which a later leader could still replace."},
 {"raft_rolled_back_voter_discounted",
  "A voter has lost entries that it acknowledged, and no longer counts toward a quorum."},
+{"raft_compacted_append_dropped",
+ "A leader has compacted the entries of an AppendEntries that it deferred, and cannot read them."},
 {"read_late_index_dropped",
  "A follower gets the read index of an earlier request, which would make a read stale."},
 {"member_stale_change_refused",

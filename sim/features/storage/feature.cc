@@ -2,6 +2,7 @@
 #include <algorithm>
 #include "sim/clients/final/finale.h"
 #include "sim/features/features.h"
+#include "sim/features/storage/compaction_drill.h"
 #include "sim/features/storage/idle_check.h"
 #include "sim/features/storage/storage_watch.h"
 #include "sim/machine/util/draws.h"
@@ -58,6 +59,7 @@ Feature storage_feature() {
   feature.defences = {
 #include "sim/features/storage/defences.inc"
   };
+  feature.drills = {{"compaction_drill", 10, 3, configure_compaction_drill, run_compaction_drill}};
   feature.attach = [](World& world) { world.part<StorageWatch>(); };
   feature.recovered = [](World& world) {
     if (world.swarm().kind() != SeedKind::safety) return;

@@ -71,4 +71,6 @@
 {"leads_alone", "a leader without a quorum does not step down"},
 {"heartbeats_starved", "a busy leader sends no heartbeats"},
 {"slow_follower_blocks", "the leader's writes wait for its slowest follower"},
+{"compacted_entries_read",
+ "the leader reads the entries of a deferred AppendEntries after it has compacted them"},
 {"election_starts_late", "a follower waits several election timeouts before it campaigns"},

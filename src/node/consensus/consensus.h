@@ -146,7 +146,7 @@ class Consensus {
   // How many bytes this run of the node has added to the log.
   [[nodiscard]] std::uint64_t log_bytes_written() const { return writer_.bytes_written(); }
   // Reads entries [first, end) of at most `bytes_max` from the log, on its lane. Precondition: all
-  // are durable. A failure is final and goes to Listener::failed.
+  // are durable, and none is compacted. A failure is final and goes to Listener::failed.
   void fetch(LogIndex first, LogIndex end, std::uint64_t bytes_max,
              std::function<void(std::vector<raft::Entry>)> done);
   // Where a node is reached: see AddressBook. Empty if unknown.

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
+#include "base/instruments.h"
 #include "node/common/settings.h"
 #include "node/consensus/consensus.h"
 
@@ -69,6 +71,12 @@ void Consensus::send(raft::Message message) {
 void Consensus::fetch_and_send(raft::Message message) {
   const auto& append = std::get<raft::Append>(message.body);
   const LogIndex first = append.prev.index.next();
+  // The log can be compacted while a message is deferred. The follower then needs a snapshot, which
+  // the core offers when the follower rejects a later message.
+  if (first < core_.first_index() && !LOCKSTEP_BUG(compacted_entries_read)) {
+    LOCKSTEP_DEFENCE(raft_compacted_append_dropped);
+    return;
+  }
   // What is not durable yet is not in the log yet; the follower asks for the rest.
   const LogIndex end = std::min(first + append.count, core_.durable_index().next());
   if (end <= first) return;
@@ -89,6 +97,9 @@ void Consensus::fetch_and_send(raft::Message message) {
 
 void Consensus::fetch(LogIndex first, LogIndex end, std::uint64_t bytes_max,
                       std::function<void(std::vector<raft::Entry>)> done) {
+  // The log's worker runs this read before any later compaction or truncation. Its own checks see a
+  // mistake only if a whole segment is gone.
+  CHECK(first >= core_.first_index());
   env::run_on(
       env_.lanes, {env::LaneKind::log, 0},
       [this, first, end, bytes_max] { return log_.read(first, end, bytes_max); },
