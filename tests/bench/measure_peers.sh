@@ -8,7 +8,7 @@ source ci/lib/debian_program.sh
 source tests/bench/measure_peers_sql.sh
 
 systems=() sql_systems=()
-declare -A server_of=() samples=() pid_of
+declare -A server_of=() samples=() faults=() pid_of
 
 etcd_leads() {
   curl -s -m 2 -d '{}' "127.0.0.1:${http[$1]}/v3/maintenance/status" | grep -Eq '"member_id":"([0-9]+)".*"leader":"\1"'
@@ -57,7 +57,7 @@ start_systems() {
     done
   done
   [[ -z ${server_of[etcd]:-} ]] || start_etcd "$1"
-  for system in "${systems[@]}"; do run_load "$system" 64; done
+  for system in "${systems[@]}"; do [[ -z ${server_of[$system]:-} ]] || run_load "$system" 64; done
 }
 
 # in_turns LIST COMMAND...: in each round, runs COMMAND with each system of the array LIST as its first argument.
@@ -73,6 +73,15 @@ sample() { samples[$1 $2]+=$3$'\n'; }
 take_median() {
   value=${samples[$1 $2]:+$(printf '%s' "${samples[$1 $2]}" | median)}
   samples[$1 $2]=''
+}
+major_faults() { awk '{ print $12 }' "/proc/${pid_of[$1]}/stat"; }
+# note_faults SYSTEM KEY BEFORE: adds the major page faults of its first node since major_faults printed BEFORE.
+note_faults() { faults[$1 $2]=$((${faults[$1 $2]:-0} + $(major_faults "${1}1") - $3)); }
+# faults_of KEY: the sums of note_faults, in the order of the systems.
+faults_of() {
+  local system sums=''
+  for system in "${sql_systems[@]}"; do sums+=${faults[$system $1]:+, ${faults[$system $1]}}; done
+  printf '%s' "${sums#, }"
 }
 rounded() { calc "$1" "$(calc "($1) < 100" 0)"; }
 
@@ -162,11 +171,14 @@ sample_random_keys() {
   sample_rate "$1" 64 --sql 'INSERT INTO tokens(token) VALUES(hex(randomblob(16)))'
 }
 
+# takes_write NODE CURL_OPTION...
 takes_write() {
-  curl -s -m 1 "127.0.0.1:${http[$1]}/db/execute" -d '["INSERT INTO lockstep_bench(value) VALUES(1)"]' | grep -q rows_affected
+  curl -s -m 1 "${@:2}" "127.0.0.1:${http[$1]}/db/execute" -d '["INSERT INTO lockstep_bench(value) VALUES(1)"]' |
+    grep -q rows_affected
 }
 
-# Kills the leader, waits for a write through another node, and restarts the old leader.
+# sample_failover SYSTEM CURL_OPTION...: kills the leader, waits for a write through another node, and restarts the old
+# leader.
 sample_failover() {
   local node leader='' survivor='' began
   for node in "$1"{1,2,3}; do
@@ -176,7 +188,7 @@ sample_failover() {
   [[ -n $leader ]] || die "$1 has no leader"
   began=$(now_us)
   stop "$leader" KILL
-  until takes_write "$survivor"; do
+  until takes_write "$survivor" "${@:2}"; do
     (($(now_us) - began < 30000000)) || die "$1 takes no write 30 s after its leader was killed"
     sleep 0.01
   done
@@ -216,23 +228,31 @@ compare_requests() {
   compare "Writes resume after kill -9 of the leader (ms)" failover
 }
 
+# publish NAME COMMAND: prints the table that COMMAND prints, and keeps it in --folder as NAME.md. With --update-page,
+# it also replaces the table of that name in the manual.
+publish() {
+  local table=$folder/$1.md printer
+  exec 3> >(tee "$table")
+  printer=$!
+  "$2" >&3 3>&-
+  exec 3>&-
+  stop_all
+  wait "$printer"
+  echo
+  [[ -z $update_page ]] ||
+    sed -i -e "/^<!-- $1 -->\$/,/^<!-- end -->\$/{//!d}" -e "/^<!-- $1 -->\$/r $table" docs/testing/benchmarks.md
+}
+
 row_peers() {
   local rounds=$((rounds < 5 ? rounds : 5)) write_seconds=$((write_seconds < 2 ? write_seconds : 2))
-  local page=docs/testing/benchmarks.md tables
   [[ -x $rqlite ]] || die "the case peers needs --rqlite FILE, the path of an rqlited binary"
   [[ -z $previous || -x $previous ]] || die "--previous $previous is not a program"
   sql_systems=(lockstep rqlite ${previous:+previous})
   systems=(lockstep rqlite etcd ${previous:+previous})
   server_of=([lockstep]=$bin/lockstepd [rqlite]=$rqlite [previous]=$previous)
+  publish queries compare_queries
+  [[ $chosen_rows != queries ]] || return 0
   server_of[etcd]=$(debian_program usr/bin/etcd etcd-server)
-  tables=$folder/peers.md
-  {
-    compare_requests
-    echo
-    compare_sql
-  } > >(tee "$tables")
-  [[ -n $update_page ]] || return 0
-  stop_all
-  wait
-  sed -i -e '/^<!-- peers -->$/,/^<!-- end -->$/{//!d}' -e "/^<!-- peers -->\$/r $tables" "$page"
+  publish requests compare_requests
+  publish large-writes compare_sql
 }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The second table of `ci/measure peers`: everyday and maintenance SQL, one request at a time. The table of orders has
+# The SQL tables of `ci/measure peers`: everyday and maintenance SQL, one request at a time. The table of orders has
 # 3,000 rows for each of --megabytes.
 # shellcheck disable=SC2154  # The options, the node tables and $work are set by ci/measure and its other parts.
 
@@ -32,12 +32,16 @@ await_quiet() {
   done
 }
 
-# sample_sql SYSTEM KEY ENDPOINT SQL...
+# sample_sql SYSTEM KEY ENDPOINT SQL...: a query runs once to warm up, directly before each timed run, because some
+# virtual machines evict cached pages although memory is free.
 sample_sql() {
-  local before writer='execute\|loop' # An idle event loop runs the writer's jobs itself.
+  local before faults_before writer='execute\|loop' # An idle event loop runs the writer's jobs itself.
   await_quiet
   before=$(thread_nanoseconds "${1}1" "$writer")
+  [[ $3 != query ]] || timed "$1" "${@:3}"
+  faults_before=$(major_faults "${1}1")
   timed "$1" "${@:3}"
+  note_faults "$1" "$2" "$faults_before"
   sample "$1" "$2" "$took_ms"
   [[ $1 == rqlite ]] || sample "$1" "$2-cpu" $((($(thread_nanoseconds "${1}1" "$writer") - before) / 1000000 + 1))
 }
@@ -58,8 +62,8 @@ print_speed() {
 # compare_speed TITLE ROUNDS ENDPOINT SQL...
 compare_speed() {
   local rounds=$(($2 < rounds ? $2 : rounds))
-  in_turns sql_systems sample_sql sql "${@:3}"
-  print_speed "$1" sql
+  in_turns sql_systems sample_sql "$1" "${@:3}"
+  printf '%s %s |\n' "$(print_speed "$1" "$1")" "$(faults_of "$1")"
 }
 
 # write_in_turns KEY SQL...: each system runs the statements once.
@@ -87,12 +91,11 @@ change_orders() {
   write_in_turns vacuum VACUUM
 }
 
-# compare_large_writes WHERE [COMMAND]: each round starts from new orders. COMMAND runs on those of the first round.
+# compare_large_writes WHERE: each round starts from new orders.
 compare_large_writes() {
   local round
   for ((round = 0; round < (rounds < 3 ? rounds : 3); round++)); do
     create_orders
-    ((round > 0)) || "${2:-true}"
     change_orders
   done
   print_speed "Bulk insert of the orders, $1" insert
@@ -105,8 +108,14 @@ compare_large_writes() {
   print_speed "\`VACUUM\`, $1" vacuum
 }
 
-compare_everyday_sql() {
+compare_queries() {
   local system i inserts=()
+  printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up |%s Major faults |\n' "${previous:+ Previous (ms) | Speed-up |}"
+  printf '|---|--:|--:|--:|%s--:|\n' "${previous:+--:|--:|}"
+  start_systems 1
+  create_orders
+  # shellcheck disable=SC2034  # The table of large writes takes its own samples of create_orders.
+  samples=()
   for system in "${sql_systems[@]}"; do
     timed "$system" execute 'CREATE TABLE c(id INTEGER PRIMARY KEY, n TEXT)' 'CREATE TABLE b(a INT, t TEXT)' \
       "$(numbers 50000) INSERT INTO c SELECT i - 1, 'name' || i FROM n"
@@ -127,7 +136,7 @@ compare_sql() {
   printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up |%s\n' "${previous:+ Previous (ms) | Speed-up |}"
   printf '|---|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
   start_systems 1
-  compare_large_writes "one node" compare_everyday_sql
+  compare_large_writes "one node"
   print_speed "The writer's CPU time for that bulk insert" insert-cpu
   print_speed "The writer's CPU time for that \`UPDATE\`" update-cpu
   print_speed "The writer's CPU time for that rebuild" rebuild-cpu
