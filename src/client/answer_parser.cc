@@ -4,6 +4,7 @@
 #include <boost/asio/buffer.hpp>
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
+#include <boost/version.hpp>
 #include <limits>
 #include <optional>
 
@@ -38,6 +39,9 @@ class Parser final : public http::basic_parser<false> {
 
   Answer answer;
   std::optional<Error> refusal;  // why `error_code` says body_limit
+  // Newer versions of Beast consume the last chunk's line before the trailer is complete, so fewer
+  // than kLastChunkBytesMin bytes may follow.
+  bool has_last_chunk = false;
 
  private:
   void on_response_impl(int status, View, int, error_code&) override {
@@ -49,6 +53,12 @@ class Parser final : public http::basic_parser<false> {
       if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
     answer.headers.emplace_back(std::move(lower), std_view(value));
   }
+#if BOOST_VERSION >= 109000
+  // Earlier versions of Beast pass these fields to on_field_impl() themselves.
+  void on_trailer_field_impl(http::field field, View name, View value, error_code& error) override {
+    on_field_impl(field, name, value, error);
+  }
+#endif
   void on_body_init_impl(const boost::optional<std::uint64_t>& length, error_code&) override {
     answer.announced = length.value_or(0);
   }
@@ -59,7 +69,9 @@ class Parser final : public http::basic_parser<false> {
     return take(std_view(bytes), error);
   }
   void on_header_impl(error_code&) override {}
-  void on_chunk_header_impl(std::uint64_t, View, error_code&) override {}
+  void on_chunk_header_impl(std::uint64_t size, View, error_code&) override {
+    has_last_chunk = size == 0;
+  }
   void on_request_impl(http::verb, View, View, int, error_code&) override {}
   void on_finish_impl(error_code&) override {}
 
@@ -111,7 +123,8 @@ Status AnswerParser::put(std::string_view bytes) {
   error_code error;
   while (!bytes.empty() && !error) {
     Parser& parser = *impl_->parser;
-    if (parser.is_header_done() && parser.chunked() && bytes.size() < kLastChunkBytesMin) break;
+    const bool in_chunks = parser.is_header_done() && parser.chunked() && !parser.has_last_chunk;
+    if (in_chunks && bytes.size() < kLastChunkBytesMin) break;
     bytes.remove_prefix(parser.put(boost::asio::buffer(bytes.data(), bytes.size()), error));
     if (!parser.is_done()) continue;
     // 1xx: the answer proper is still to come.

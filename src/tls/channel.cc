@@ -66,7 +66,7 @@ BIO* make_bio(int socket) {
 void expect_server(SSL* ssl, const std::string& server) {
   X509_VERIFY_PARAM* const demands = SSL_get0_param(ssl);
   if (X509_VERIFY_PARAM_set1_ip_asc(demands, server.c_str()) == 1) return;
-  CHECK(SSL_set1_host(ssl, server.c_str()) == 1);
+  CHECK(X509_VERIFY_PARAM_set1_host(demands, server.c_str(), 0) == 1);
   SSL_set_tlsext_host_name(ssl, server.c_str());
 }
 

@@ -87,7 +87,7 @@ int bound_hello(SSL* ssl, int* alert, void*) {
 }
 
 std::string common_name_of(X509* certificate) {
-  X509_NAME* const subject = X509_get_subject_name(certificate);
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
   const int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
   if (at < 0) return {};
   const ASN1_STRING* const name = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at));

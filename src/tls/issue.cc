@@ -33,6 +33,7 @@ struct Free {
 using Certificate = std::unique_ptr<X509, Free<X509_free>>;
 using Key = std::unique_ptr<EVP_PKEY, Free<EVP_PKEY_free>>;
 using Memory = std::unique_ptr<BIO, Free<BIO_free>>;
+using SubjectName = std::unique_ptr<X509_NAME, Free<X509_NAME_free>>;
 using Number = std::unique_ptr<BIGNUM, Free<BN_free>>;
 using Extension = std::unique_ptr<X509_EXTENSION, Free<X509_EXTENSION_free>>;
 
@@ -130,11 +131,13 @@ Result<Identity> issue(const Wish& wish, const Identity* signer) {
   set_time(X509_getm_notBefore(own.get()), wish.begin);
   set_time(X509_getm_notAfter(own.get()), wish.end);
   CHECK(X509_set_pubkey(own.get(), key.get()) == 1);
-  X509_NAME* const subject = X509_get_subject_name(own.get());
-  if (X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
+  const SubjectName subject(X509_NAME_new());
+  CHECK(subject != nullptr);
+  if (X509_NAME_add_entry_by_txt(subject.get(), "CN", MBSTRING_UTF8,
                                  reinterpret_cast<const unsigned char*>(wish.common_name.c_str()),
                                  -1, -1, 0) != 1)
     return fail(Errc::invalid, "invalid Common Name: " + latest_trouble());
+  CHECK(X509_set_subject_name(own.get(), subject.get()) == 1);
   CHECK(X509_set_issuer_name(own.get(), X509_get_subject_name(issuer)) == 1);
   add(own.get(), issuer, NID_basic_constraints,
       wish.signs_others ? "critical,CA:TRUE" : "critical,CA:FALSE");

@@ -3,7 +3,7 @@
 // right moments; here they count when they are made. For worlds in which nobody forges frames.
 #pragma once
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <map>
 #include <optional>

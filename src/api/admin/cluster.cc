@@ -64,7 +64,7 @@ void serve_nodes(Context& context, ExchangePtr exchange) {
 
 std::optional<Removal> parse_remove(std::string_view body) {
   body = without_bom(body);
-  boost::json::error_code problem;
+  boost::system::error_code problem;
   const auto parsed = boost::json::parse({body.data(), body.size()}, problem);
   if (problem || !parsed.is_object()) return std::nullopt;
   const auto& object = parsed.get_object();

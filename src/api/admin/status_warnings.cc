@@ -31,7 +31,7 @@ void write_status_warnings(MetricsText& out, std::string_view status) {
              "1 while GET /status has a warning or an error at this key, otherwise 0 or absent.");
   boost::json::parse_options options;
   options.allow_invalid_utf8 = true;  // The page repeats file names, which may hold any bytes.
-  boost::json::error_code problem;
+  boost::system::error_code problem;
   const auto page = boost::json::parse({status.data(), status.size()}, problem, {}, options);
   if (const auto* object = page.if_object()) write_warnings_in(out, *object, "");
 }

@@ -14,7 +14,7 @@ namespace lockstep::api::hrana {
 // The handler of Boost.JSON's SAX parser, which prescribes its member names.
 class JsonTree::Builder {
  public:
-  using Code = boost::json::error_code;
+  using Code = boost::system::error_code;
   using Text = boost::json::string_view;
   // NOLINTBEGIN(readability-identifier-naming)
   static constexpr std::size_t max_array_size = std::numeric_limits<std::size_t>::max();
@@ -91,7 +91,7 @@ Result<JsonTree> JsonTree::parse(std::string_view text) {
   boost::json::parse_options options;
   options.max_depth = kDepthMax;
   boost::json::basic_parser<Builder> parser(options, text.size());
-  boost::json::error_code error;
+  boost::system::error_code error;
   const std::size_t used = parser.write_some(false, text.data(), text.size(), error);
   if (!error && used == text.size()) return parser.handler().take();
   TRY(check_utf8(text));

@@ -19,7 +19,7 @@ namespace lockstep::api {
 namespace {
 
 namespace json = boost::json;
-using Ec = json::error_code;
+using Ec = boost::system::error_code;
 
 constexpr std::string_view kInvalidBody = "invalid JSON body";
 constexpr std::string_view kInvalidRequest = "invalid request";

@@ -50,7 +50,7 @@ Result<std::string_view> checked_json(std::string_view text) {
   if (text.find_first_not_of(kJsonSpace) == std::string_view::npos)
     return invalid("the text is empty");
   boost::json::parser parser;
-  boost::json::error_code error;
+  boost::system::error_code error;
   const std::size_t used = parser.write(text.data(), text.size(), error);
   if (!error) return text;
   if (error == boost::json::error::incomplete)

@@ -9,6 +9,7 @@
 #include <boost/beast/http/basic_parser.hpp>
 #include <boost/beast/http/error.hpp>
 #include <boost/beast/http/rfc7230.hpp>
+#include <boost/version.hpp>
 #include <fstream>
 #include <optional>
 
@@ -67,6 +68,9 @@ class RequestParser final : public http::basic_parser<true> {
   Refusal refusal;
   std::uint64_t announced = 0;  // of the body, in bytes
   std::uint64_t held_max = 0;   // of it
+  // Newer versions of Beast consume the last chunk's line before the trailer is complete, so fewer
+  // than kLastChunkBytesMin bytes may follow. The header's limit then bounds the trailer.
+  bool has_last_chunk = false;
 
  private:
   void refuse(unsigned status, std::string_view text, error_code& error) {
@@ -153,7 +157,12 @@ class RequestParser final : public http::basic_parser<true> {
       return refuse(400, "HTTP/1.0 does not support Transfer-Encoding", error);
     if (codings_ != (chunked() ? 1u : 0u)) refuse(501, "unsupported transfer encoding", error);
   }
-  void on_chunk_header_impl(std::uint64_t, View, error_code&) override {}
+  void on_chunk_header_impl(std::uint64_t size, View, error_code&) override {
+    has_last_chunk = size == 0;
+  }
+#if BOOST_VERSION >= 109000
+  void on_trailer_field_impl(http::field, View, View, error_code&) override {}
+#endif
   void on_response_impl(int, View, int, error_code&) override {}
   void on_finish_impl(error_code&) override {}
 
@@ -204,7 +213,7 @@ std::size_t HttpParser::Impl::begin(std::string_view bytes) {
 std::size_t HttpParser::Impl::parse(std::string_view bytes) {
   const std::size_t size = bytes.size();
   const auto in_chunks = [this] {
-    return parser->is_header_done() && !parser->is_done() && parser->chunked();
+    return parser->is_header_done() && parser->chunked() && !parser->has_last_chunk;
   };
   while (!bytes.empty() && !parser->is_done() && !error) {
     if (in_chunks() && bytes.size() < kLastChunkBytesMin) break;

@@ -93,9 +93,8 @@ void HttpSession::write_now() {
   if (doing_ != Doing::taking) return;  // It was closed while it stood in line.
   const auto out = connection_->unsent();
   error_code error;
-  connection_->sent += out[1].size() == 0
-                           ? connection_->stream.write_some(asio::const_buffers_1(out[0]), error)
-                           : connection_->stream.write_some(out, error);
+  connection_->sent += out[1].size() == 0 ? connection_->stream.write_some(out[0], error)
+                                          : connection_->stream.write_some(out, error);
   if (error && error != asio::error::would_block) return close();
   if (connection_->sent == connection_->out.head.size() + connection_->out.body.size())
     return written();

@@ -7,7 +7,7 @@
 namespace lockstep::shell {
 
 namespace json = boost::json;
-using Ec = json::error_code;
+using Ec = boost::system::error_code;
 
 const Json* Json::find(std::string_view key) const {
   const auto at = std::ranges::find(keys, key);
