@@ -4,6 +4,7 @@ import datetime
 import sqlite3
 import threading
 import unittest
+from unittest import mock
 
 import sqlalchemy as sa
 from alembic.migration import MigrationContext
@@ -359,6 +360,29 @@ class Contention(EngineTest):
                 engine, form, ["PRAGMA foreign_keys = ON", *ddl]), ("old", 0), number)
         self.assertEqual(self.kept_after_rollback(
             engine, connect, ["WITH c AS (SELECT 1) DELETE FROM old", *ddl]), ("old", 0))
+
+    def test_a_wrapper_around_begin_does_not_change_which_ddl_commits(self):
+        engine = self.engine(query=self.READ_COMMITTED)
+        begin = sa.engine.Connection.begin
+        forms = [(lambda e, enter: enter(e.connect()), (0,)),
+                 (lambda e, enter: enter(orm.Session(e)), (0,)),
+                 (lambda e, enter: enter(e.begin()), ("old", 0)),
+                 (lambda e, enter: enter(orm.sessionmaker(e).begin()), ("old", 0))]
+        with mock.patch.object(sa.engine.Connection, "begin", lambda self: begin(self)):
+            for form, kept in forms:
+                self.assertEqual(self.kept_after_rollback(engine, form, ["DROP TABLE old"]), kept)
+
+    def test_begin_in_a_listener_of_another_transaction_includes_ddl(self):
+        def drop_and_roll_back(*_):
+            kept.append(self.kept_after_rollback(
+                engine, lambda e, enter: enter(e.begin()), ["DROP TABLE old"]))
+        engine, kept = self.engine(query=self.READ_COMMITTED), []
+        with engine.connect() as connection, orm.Session(engine) as session:
+            sa.event.listen(connection, "begin", drop_and_roll_back)
+            sa.event.listen(session, "after_begin", drop_and_roll_back)
+            for opened in connection, session:
+                opened.execute(sa.text("SELECT 1"))
+        self.assertEqual(kept, [("old", 0)] * 2)
 
     def test_the_level_of_the_url_returns_after_another_was_set(self):
         engine = self.engine(query=self.READ_COMMITTED)

@@ -166,7 +166,7 @@ class LockstepDialect(SQLiteDialect_pysqlite):
             self._get_table_sql(connection, table_name, schema=schema, **options) or "")
 
     def do_begin(self, pooled: Any) -> None:
-        self._begin(pooled, is_explicit_begin())
+        self._begin(pooled, is_explicit_begin(pooled))
 
     def _begin(self, pooled: Any, is_explicit: bool) -> None:
         _batch_mode.install_if_alembic_is_loaded()

@@ -15,6 +15,9 @@ from typing import Any
 from sqlalchemy import event
 from sqlalchemy.orm import Session
 
+# SQLAlchemy's methods that call begin() by themselves, with their variable for the connection.
+_IMPLICIT_CALLERS = {"_autobegin": "self", "_connection_for_bind": "conn"}
+
 _explicit: weakref.WeakSet[Any] = weakref.WeakSet()  # It holds transactions of sessions.
 
 
@@ -30,10 +33,19 @@ def _callers_in_sqlalchemy() -> Iterator[FrameType]:
         frame = frame.f_back
 
 
-def is_explicit_begin() -> bool:
-    """Is called by do_begin(). It is false for every session, whose listener below decides."""
-    return not any(frame.f_code.co_name in ("_autobegin", "_connection_for_bind")
-                   for frame in _callers_in_sqlalchemy())
+def is_explicit_begin(pooled: Any) -> bool:
+    """Is called by do_begin(). It is false for every session, whose listener below decides.
+
+    It searches the whole stack, because a tracer or a subclass may have wrapped begin(). It
+    compares the connections, because a listener may begin a transaction on another one.
+    """
+    frame = inspect.currentframe()
+    while frame:
+        if variable := _IMPLICIT_CALLERS.get(frame.f_code.co_name):
+            if getattr(frame.f_locals.get(variable), "_dbapi_connection", None) is pooled:
+                return False
+        frame = frame.f_back
+    return True
 
 
 def _note_session_begin(session: Session, transaction: Any) -> None:
