@@ -20,6 +20,7 @@ from ._stream import Stream
 _SAVEPOINT_STATEMENT = re.compile(
     r'\s*(?:savepoint|(?:release|rollback\s+to)(?:\s+savepoint)?)\s+("?)([a-z_]\w*)\1[\s;]*',
     re.ASCII | re.IGNORECASE)
+_MISSING_NAME = re.compile(r"no such (?:table|column): |table .* has no column named ")
 
 
 def _needs_transaction(sql: Sql) -> bool:
@@ -103,7 +104,17 @@ class ReadCommittedStream(Stream):
         if begin is None or self._failure or any(
                 self._begins_transaction(sql) for sql, _ in statements):
             self.begin_now()
-            return super().run(statements, results)
+            earlier_results = len(results)
+            try:
+                return super().run(statements, results)
+            except Error as error:
+                # The sqlite3 module begins no transaction for a write that cannot be prepared, so
+                # a program that then adds the missing table or column need not commit it.
+                if (begin and self.commits_early_ddl and not savepoints and not self._failure
+                        and len(results) == earlier_results and _MISSING_NAME.match(str(error))):
+                    self.rollback()
+                    self._postpone(begin, ())
+                raise
         self.rollback()  # The server has no transaction, so this sends nothing.
         try:
             try:

@@ -361,6 +361,26 @@ class Contention(EngineTest):
         self.assertEqual(self.kept_after_rollback(
             engine, connect, ["WITH c AS (SELECT 1) DELETE FROM old", *ddl]), ("old", 0))
 
+    def test_ddl_after_a_failed_write_at_read_committed_commits_as_on_a_file(self):
+        def after_failure(*statements):
+            def form(engine, enter):
+                connection = enter(engine.connect())
+                with self.assertRaises(sa.exc.DBAPIError):
+                    for sql in statements:
+                        connection.exec_driver_sql(sql)
+                return connection
+            return form
+        engine = self.engine(query=self.READ_COMMITTED)
+        file = sa.create_engine("sqlite://", future=True)
+        self.closers.append(file.dispose)
+        for statements in (["DELETE FROM new"], ["UPDATE old SET b = 1"],
+                           ["INSERT INTO old(b) VALUES (1)"],
+                           ["INSERT INTO old VALUES (json('{'))"],
+                           ["DELETE FROM old", "DELETE FROM new"]):
+            form, ddl = after_failure(*statements), ["CREATE TABLE new(a)"]
+            self.assertEqual(self.kept_after_rollback(engine, form, ddl),
+                             self.kept_after_rollback(file, form, ddl), statements)
+
     def test_a_wrapper_around_begin_does_not_change_which_ddl_commits(self):
         engine = self.engine(query=self.READ_COMMITTED)
         begin = sa.engine.Connection.begin
