@@ -26,6 +26,7 @@ PROGRAMS = """apt cmake ctest curl docker git go grep helm iconv journalctl kube
 NOT_MESSAGES = {"async def", "async for", "async with connection:",
                 "await run_transaction(connection, function, ...)",
                 "component: imperative summary", "leader none", "set follow-fork-mode child",
+                "UPDATE price SET cents = cents * 1.5",
                 "text REGEXP pattern", "up --exit-code-from chaos"}
 # Messages that a program puts together from several literals, each of which must exist.
 ASSEMBLED = {"".join(parts): parts for parts in [
