@@ -7,6 +7,8 @@ class HookDisk::Handle final : public env::File {
   Handle(HookDisk& disk, std::string name, std::unique_ptr<env::File> below)
       : disk_(disk), name_(std::move(name)), below_(std::move(below)) {}
   Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
+    ++disk_.reads;
+    disk_.bytes_read += into.size();
     return below_->read(offset, into);
   }
   Status write(std::uint64_t offset, std::string_view bytes) override {

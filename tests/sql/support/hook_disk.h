@@ -18,6 +18,9 @@ class HookDisk final : public env::Disk {
 
   explicit HookDisk(env::Disk& below) : below_(below) {}
   Hook before;
+  // Of all files so far.
+  std::uint64_t reads = 0;
+  std::uint64_t bytes_read = 0;
 
   Result<std::unique_ptr<env::File>> open(std::string_view name, env::OpenMode mode) override;
   Status remove(std::string_view name) override { return below_.remove(name); }
