@@ -14,3 +14,6 @@
 {"undecided_batch_sent_again", "a statement in a batch that may still commit is sent again"},
 {"stored_outcome_lacks_rowid", "a repeated request gets another last_insert_rowid than at first"},
 {"single_write_waits_in_line", "a single write waits for every transaction that came before it"},
+{"undone_keys_stay_indexed", "the index of idempotency keys keeps the keys of an undone batch"},
+{"undone_expiry_stays", "the index of idempotency keys loses the keys that an undone batch expired",
+ "tests/sql/idempotency/keyed_answers_test.cc"},

@@ -97,7 +97,7 @@ Result<ExecutedBatch> BatchExecutor::execute(std::span<const WriteRequest> reque
   overlay_.limit_pages_written(room.writes_max);
   versions_.settle(LogIndex{at.value - 1});
   must_end_ = false;
-  batch_ = {.at = at, .room = room};
+  begin_batch(at, room);
   auto executed = latched(requests.empty() ? execute_empty() : execute_prefix(requests));
   overlay_.limit_pages_written(0);
   if (!executed) return executed;
@@ -106,6 +106,12 @@ Result<ExecutedBatch> BatchExecutor::execute(std::span<const WriteRequest> reque
   if (session_ != nullptr) counters_ = session_->counters();
   begin_sealing();
   return executed;
+}
+
+void BatchExecutor::begin_batch(LogIndex at, const wire::Room& room) {
+  batch_ = {.at = at, .room = room};
+  replaces_keys_ = false;
+  if (key_index_) key_index_->begin_batch();
 }
 
 void BatchExecutor::begin_sealing() {
@@ -184,8 +190,11 @@ void BatchExecutor::undo_batch() {
   session_.reset();
   overlay_.clear_layer();
   if (!LOCKSTEP_BUG(undone_changes_kept)) changes_.clear();
-  if (batch_.changed_keys) key_index_.reset();
-  batch_ = {.at = batch_.at, .room = batch_.room};
+  // An index that was built after a load describes the loaded table.
+  if (replaces_keys_) key_index_.reset();
+  if (key_index_ && batch_.changed_keys && !LOCKSTEP_BUG(undone_keys_stay_indexed))
+    key_index_->undo_batch();
+  begin_batch(batch_.at, batch_.room);
 }
 
 bool BatchExecutor::is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes) const {
@@ -221,6 +230,7 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
       continue;
     }
     TRY(open_session());
+    replaces_keys_ = replaces_keys_ || replaces_database(*command);
     const StreamState* const settings =
         statement == nullptr || LOCKSTEP_BUG(batched_settings_ignored) ? nullptr : statement->state;
     if (settings != nullptr && settings->foreign_keys)

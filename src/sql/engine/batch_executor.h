@@ -38,6 +38,7 @@ class BatchExecutor final : public Executor {
   void retire() override { interruption_.ask_for_good(); }
 
  private:
+  void begin_batch(LogIndex at, const wire::Room& room);
   Status open_session();
   Result<ExecutedBatch> execute_empty();
   Result<ExecutedBatch> refresh_indexes();
@@ -84,6 +85,7 @@ class BatchExecutor final : public Executor {
   unsigned counted_batches_ = 0;
   // Of the last batch.
   WriteSession::Batch batch_;
+  bool replaces_keys_ = false;    // It has a load that replaces the table of keys.
   std::optional<Sealer> sealer_;  // Absent once its pages are sealed.
   bool has_sealed_ = false;
 };

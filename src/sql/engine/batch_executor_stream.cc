@@ -91,7 +91,7 @@ void BatchExecutor::close_stream(StreamId stream) {
 Status BatchExecutor::enter_stream(const StreamWork& work, const wire::Room& room) {
   overlay_.drop_applied_layers();
   overlay_.limit_pages_written(room.writes_max);
-  batch_ = {.at = {}, .room = room};
+  begin_batch({}, room);
   holder_ = work.stream;
   if (work.state.has_connection) {
     auto own = set_aside_.extract(work.stream);

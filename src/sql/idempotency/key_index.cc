@@ -1,16 +1,29 @@
 #include "sql/idempotency/key_index.h"
 
+#include <algorithm>
+#include <bit>
+
+#include "base/bugs.h"
 #include "base/check.h"
 
 namespace lockstep::sql {
 
-void KeyIndex::add(std::int64_t id, std::uint64_t hash, std::int64_t stamp) {
+void KeyIndex::load(std::int64_t id, std::uint64_t hash, std::int64_t stamp) {
   CHECK(id > newest() && id < (std::int64_t{1} << 47));
   if (slots_.empty()) first_ = id;
   while (newest() < id) slots_.emplace_back();
   slots_.back() = {.hash = hash, .stamp = stamp, .older = 0, .state = State::there};
+}
+
+void KeyIndex::finish_loading() {
+  rebuild_buckets();
+  begin_batch();
+}
+
+void KeyIndex::add(std::int64_t id, std::uint64_t hash, std::int64_t stamp) {
+  load(id, hash, stamp);
   if (slots_.size() > buckets_.size())
-    grow();
+    rebuild_buckets();
   else
     link(id);
 }
@@ -24,10 +37,13 @@ void KeyIndex::link(std::int64_t id) {
   bucket.newest = id;
 }
 
-void KeyIndex::grow() {
-  buckets_.assign(2 * buckets_.size(), Bucket{});
-  for (std::int64_t id = first_; id <= newest(); ++id)
+void KeyIndex::rebuild_buckets() {
+  constexpr std::int64_t kPrefetchDistance = 16;
+  buckets_.assign(std::max(buckets_.size(), std::bit_ceil(slots_.size())), Bucket{});
+  for (std::int64_t id = first_, last = newest(); id <= last; ++id) {
+    if (id + kPrefetchDistance <= last) expect(slot(id + kPrefetchDistance).hash);
     if (slot(id).state != State::never) link(id);
+  }
 }
 
 bool KeyIndex::has(std::int64_t id) const {
@@ -47,9 +63,14 @@ void KeyIndex::set_stamp(std::int64_t id, std::int64_t stamp) {
 }
 
 void KeyIndex::commit() {
+  committed_ = {.newest = newest(), .dropped = dropped_.size(), .restamped = restamped_.size()};
+}
+
+void KeyIndex::begin_batch() {
   dropped_.clear();
   restamped_.clear();
-  committed_ = newest();
+  commit();
+  newest_before_batch_ = newest();
   // The last one stays, for the next id follows it.
   while (slots_.size() > 1 && slots_.front().state != State::there) {
     slots_.pop_front();
@@ -57,16 +78,21 @@ void KeyIndex::commit() {
   }
 }
 
+void KeyIndex::undo_batch() {
+  if (LOCKSTEP_BUG(undone_expiry_stays)) dropped_.clear();
+  committed_ = {.newest = newest_before_batch_};
+  roll_back();
+}
+
 void KeyIndex::roll_back() {
-  for (; !restamped_.empty(); restamped_.pop_back())
+  for (; restamped_.size() > committed_.restamped; restamped_.pop_back())
     slot(restamped_.back().id).stamp = restamped_.back().stamp;
-  for (; newest() > committed_ && !slots_.empty(); slots_.pop_back()) {
+  for (; newest() > committed_.newest && !slots_.empty(); slots_.pop_back()) {
     const Slot& last = slots_.back();
     if (last.state != State::never) buckets_[place_of(last.hash)].newest = last.older;
   }
-  for (const std::int64_t id : dropped_)
-    if (id <= newest()) slot(id).state = State::there;
-  dropped_.clear();
+  for (; dropped_.size() > committed_.dropped; dropped_.pop_back())
+    if (dropped_.back() <= newest()) slot(dropped_.back()).state = State::there;
 }
 
 std::optional<KeyIndex::Row> KeyIndex::oldest() const {

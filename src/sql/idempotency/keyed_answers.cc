@@ -91,12 +91,12 @@ Result<KeyIndex*> KeyedAnswers::index() {
   for (;;) {
     TRY_ASSIGN(const int code, step(rows));
     if (code != SQLITE_ROW) break;
-    made.add(sqlite3_column_int64(rows, 0),
-             static_cast<std::uint64_t>(sqlite3_column_int64(rows, 1)),
-             sqlite3_column_int64(rows, 2));
+    made.load(sqlite3_column_int64(rows, 0),
+              static_cast<std::uint64_t>(sqlite3_column_int64(rows, 1)),
+              sqlite3_column_int64(rows, 2));
   }
   sqlite3_reset(rows);
-  made.commit();
+  made.finish_loading();
   index_ = std::move(made);
   return &*index_;
 }

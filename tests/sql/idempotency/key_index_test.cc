@@ -1,4 +1,4 @@
-// KeyIndex against a map that is copied at each commit.
+// KeyIndex against a map that is copied at each commit and at the start of each batch.
 #include "sql/idempotency/key_index.h"
 
 #include <gtest/gtest.h>
@@ -38,10 +38,10 @@ void check(const KeyIndex& index, const Model& model, std::uint64_t hashes) {
 RC_GTEST_PROP(KeyIndexProperty, knows_what_a_map_knows, (const std::vector<std::uint64_t>& draws)) {
   constexpr std::uint64_t kHashes = 70;  // some share a bucket
   KeyIndex index;
-  Model now, committed;
+  Model now, committed, before_batch;
   for (const std::uint64_t draw : draws) {
     Rng rng(draw);
-    const std::uint64_t kind = rng.below(20);
+    const std::uint64_t kind = rng.below(24);
     if (kind < 12) {
       for (std::uint64_t i = rng.below(30); i > 0; --i) {
         const std::int64_t id = index.newest() + 1 + (rng.below(9) == 0 ? 2 : 0);
@@ -59,9 +59,20 @@ RC_GTEST_PROP(KeyIndexProperty, knows_what_a_map_knows, (const std::vector<std::
     } else if (kind < 19) {
       index.commit();
       committed = now;
-    } else {
+    } else if (kind < 20) {
       index.roll_back();
       now = committed;
+    } else if (kind < 21) {
+      index.begin_batch();
+      before_batch = committed = now;
+    } else if (kind < 23) {
+      index.undo_batch();
+      now = committed = before_batch;
+    } else {
+      index = {};
+      for (const auto& [id, row] : now) index.load(id, row.hash, row.stamp);
+      index.finish_loading();
+      before_batch = committed = now;
     }
     check(index, now, kHashes);
   }

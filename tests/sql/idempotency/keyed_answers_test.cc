@@ -6,8 +6,11 @@
 
 #include <string>
 
+#include "base/bugs.h"
+#include "base/rng.h"
 #include "sql/answer_codec.h"
 #include "sql/idempotency/dated_key.h"
+#include "tests/sql/support/hook_disk.h"
 #include "tests/sql/support/support.h"
 #include "wire/joined_command.h"
 
@@ -316,6 +319,82 @@ TEST_F(KeyedAnswersTest, free_pages_are_room_to_remember) {
   rig.run({"DELETE FROM big"}, {.room = room});
   EXPECT_EQ(rig.run({kAdd}, keyed("a", {.room = room})), "(1,1)");
   EXPECT_EQ(rig.database->status().pages, room.pages_max);
+}
+
+// A change of the schema needs a commit of its own, so it undoes the batch that it is not first in.
+constexpr char kUndoesBatch[] = "CREATE TABLE large(v); DROP TABLE large";
+
+// The undone batch stores "d" and "e", which expire "a" and "b". Then "d" runs again.
+std::string keys_known_after_undone_batch() {
+  Rig rig({.keys = {.count_min = 3, .count_max = 3}});
+  rig.run({"CREATE TABLE n AS SELECT 0 AS v"});
+  for (const char* key : {"a", "b", "c"}) rig.run({kAdd}, keyed(key));
+  const std::vector<std::string> batch = {command({kAdd}, keyed("d")),
+                                          command({kUndoesBatch}, keyed("e"))};
+  EXPECT_EQ(rig.writer->write_batch(batch).value().size(), 1U);
+  std::string known;
+  for (const char* key : {"b", "c", "d", "e"})
+    if (rig.writer->write(command({"SELECT 1"}, keyed(key))).value().key_taken) known += key;
+  return known;
+}
+
+TEST(UndoneBatch, forgets_the_keys_that_it_stored_and_keeps_those_that_it_expired) {
+  EXPECT_EQ(keys_known_after_undone_batch(), "bcd");
+  switch_bug_on(bug_named("undone_expiry_stays"));
+  EXPECT_NE(keys_known_after_undone_batch(), "bcd");
+  switch_bug_on(Bug::none);
+}
+
+// The reference runs one request at a time, and so never undoes a batch. Keys expire by count and
+// by age, the rows of senders are overwritten and moved, and a batch has several transactions.
+TEST(UndoneBatch, leaves_no_trace_in_later_answers) {
+  const DatabaseOptions options{.keys = {.count_min = 4, .count_max = 12, .age_ms = 10}};
+  Rig rig(options), reference(options);
+  for (Rig* each : {&rig, &reference}) each->run({"CREATE TABLE n AS SELECT 0 AS v"});
+  const std::vector<Text> state = {"SELECT v FROM n",
+                                   "SELECT id, key, stamp FROM sqlite_lockstep_keys"};
+  Rng rng(1);
+  Options next;
+  std::uint64_t number = 0;
+  const auto draw = [&](const std::vector<Text>& texts) {
+    next.stamp += rng.chance(1, 12) ? 8 : 0;
+    next.key = rng.chance(1, 4) ? wire::numbered_key(rng.chance(1, 2) ? "p" : "q", ++number)
+                                : std::to_string(rng.below(30));
+    return command(texts, next);
+  };
+  int undone = 0;
+  for (int round = 0; round < 150; ++round) {
+    std::vector<std::string> batch;
+    for (std::uint64_t i = rng.between(1, 4); i > 0; --i)
+      batch.push_back(rng.chance(1, 4) ? draw({"BEGIN", "SELECT 1", "COMMIT"}) : draw({kAdd}));
+    batch.push_back(draw({kUndoesBatch}));
+    const auto results = rig.writer->write_batch(batch).value();
+    undone += results.size() < batch.size() ? 1 : 0;
+    for (std::size_t i = 0; i < results.size(); ++i)
+      ASSERT_EQ(show(results[i]), show(reference.writer->write(batch[i]).value())) << round;
+    ASSERT_EQ(rig.query(state), reference.query(state)) << round;
+  }
+  EXPECT_GT(undone, 50);
+}
+
+TEST(UndoneBatch, does_not_read_the_stored_keys_again) {
+  Rig rig;
+  std::vector<std::string> commands = {command({"CREATE TABLE n AS SELECT 0 AS v"})};
+  for (int i = 0; i < 4000; ++i)
+    commands.push_back(command({kAdd}, keyed(std::string(200, 'k') + std::to_string(i))));
+  rig.batch(commands);
+  ASSERT_TRUE(rig.database->checkpoint(Checkpoint::restart_wal));
+  rig.close();
+  HookDisk disk(rig.disk);
+  const auto database = Database::open(disk, rig.options).value();
+  LocalWriter writer(*database);
+  disk.bytes_read = 0;
+  ASSERT_TRUE(writer.write(command({kAdd}, keyed("first"))));
+  const std::uint64_t for_all_keys = std::exchange(disk.bytes_read, 0);
+  EXPECT_GT(for_all_keys, 4000U * 200);
+  commands = {command({kAdd}, keyed("small")), command({kUndoesBatch}, keyed("large"))};
+  ASSERT_EQ(writer.write_batch(commands).value().size(), 1U);
+  EXPECT_LT(disk.bytes_read, for_all_keys / 10);
 }
 
 TEST(AnswerCodec, refuses_what_is_no_answer) {
