@@ -40,7 +40,7 @@ foreach(file http/http_parser http/http_message auth/password_hash cdc/cdc_confi
              config/byte_size config/flag_kinds config/json_settings config/json_variables curl/curl_client
              curl/curl_library disk/deferred_writes disk/direct_read disk/file_claims disk/posix_disk disk/write_behind
              extensions/extension_files extensions/extension_loader
-             os/descriptors os/file_mapping os/hardware os/small_file)
+             os/descriptors os/disk_wait os/file_mapping os/hardware os/small_file)
   list(APPEND app_sources ${CMAKE_SOURCE_DIR}/src/host/${file}.cc)
 endforeach()
 add_library(lockstep_sim_app STATIC ${app_sources})

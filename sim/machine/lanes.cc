@@ -28,7 +28,9 @@ SimLanes::~SimLanes() {
 SimLanes::Lane& SimLanes::lane_of(env::LaneId id) {
   const bool is_long = id.kind == env::LaneKind::long_read;
   const bool is_pooled = id.kind == env::LaneKind::read || id.kind == env::LaneKind::compute;
-  CHECK(id.number < (is_long ? options_.long_read_lanes : is_pooled ? options_.read_lanes : 1));
+  const unsigned pooled =
+      options_.read_lanes + (id.kind == env::LaneKind::read ? options_.overflow_read_lanes : 0);
+  CHECK(id.number < (is_long ? options_.long_read_lanes : is_pooled ? pooled : 1));
   const Key key(id.kind, id.number);
   const auto found = lanes_.find(key);
   if (found != lanes_.end()) return found->second;
@@ -72,6 +74,7 @@ void SimLanes::start_next(Lane& lane) {
 
 void SimLanes::work(Lane& lane) {
   CHECK(lane.busy && !lane.jobs.empty());
+  lane.disk_wait = {};
   if (lane.fiber) return go_on(lane);
   lane.jobs.front().work();
   if (!options_.died()) worked(lane);
@@ -89,6 +92,7 @@ void SimLanes::go_on(Lane& lane) {
   if (options_.died()) return;
   if (lane.fiber->idle()) return worked(lane);
   const Duration wait = lane.fiber->wait() + options_.take_disk_time();
+  lane.disk_wait += wait;
   gate_->at(queue_.now() + wait, Wake::job, [this, &lane] { go_on(lane); });
 }
 
@@ -136,7 +140,9 @@ void SimLanes::end_jobs(const std::function<void()>& interrupt) {
 void SimLanes::worked(Lane& lane) {
   lane.jobs.front().work = nullptr;  // What it owned is released on the lane, in no turn.
   const Duration computing = draw_up_to(lane.rng, options_.work_max);
-  const Duration took = computing + options_.take_disk_time();
+  const Duration disk_time = options_.take_disk_time();
+  lane.disk_wait += disk_time;
+  const Duration took = computing + disk_time;
   gate_->at(queue_.now() + took, Wake::lane, [this, &lane] { finish(lane); });
 }
 

@@ -24,6 +24,7 @@ class SimLanes final : public env::Lanes {
   struct Options {
     unsigned read_lanes = 2;
     unsigned long_read_lanes = 1;
+    unsigned overflow_read_lanes = 0;
     Duration start_delay_max = microseconds(200);  // until a free lane takes a job
     Duration work_max = microseconds(50);          // a job's own computing
     // Of operations of the disk, those before which a job pauses, for up to pause_max; 0: each job
@@ -50,6 +51,13 @@ class SimLanes final : public env::Lanes {
   void run(env::LaneId lane, env::Task work, env::Task done) override;
   [[nodiscard]] unsigned read_lanes() const override { return options_.read_lanes; }
   [[nodiscard]] unsigned long_read_lanes() const override { return options_.long_read_lanes; }
+  [[nodiscard]] unsigned overflow_read_lanes() const override {
+    return options_.overflow_read_lanes;
+  }
+  // A job's pauses count as waits for the disk.
+  [[nodiscard]] Duration disk_wait(env::LaneId lane) const override {
+    return lanes_.at({lane.kind, lane.number}).disk_wait;
+  }
   // Lanes of this kind take no further job before `until`, as threads that get no processor.
   void stall(env::LaneKind kind, TimePoint until) { stalled_[kind] = until; }
   // Stalls the apply lane until the next call with `held` false.
@@ -78,6 +86,7 @@ class SimLanes final : public env::Lanes {
     std::deque<Job> jobs;
     bool busy = false;
     unsigned pauses_per_1k = 0;
+    Duration disk_wait{};          // Of the job that began last.
     std::unique_ptr<Fiber> fiber;  // if jobs pause
   };
   using Key = std::pair<env::LaneKind, unsigned>;

@@ -60,6 +60,7 @@ void PlanSettings::add_machines(Swarm& s) {
   number("drift/drift_ppm_max", s.drift_ppm_max, 0, 500'000);
   number("read_workers", s.lanes.read_lanes, 1, 64);
   number("long_read_workers", s.lanes.long_read_lanes, 1, 64);
+  number("overflow_read_workers", s.lanes.overflow_read_lanes, 0, 64);
   time("worker_delay_max", s.lanes.start_delay_max);
   number("preemption/preemptions_per_1k", s.lanes.pauses_per_1k, 0, 1'000);
   number("preemption/read_preemptions_per_1k", s.lanes.read_pauses_per_1k, 0, 1'000);

@@ -109,6 +109,7 @@ void draw_machine(Rng rng, Swarm& swarm) {
   swarm.lanes.pauses_per_1k = one_of(pauses, {0u, 0u, 10u, 100u});
   swarm.lanes.pause_max = one_of(pauses, {1, 10, 100}) * milliseconds(1);
   swarm.lanes.read_pauses_per_1k = one_of(pauses, {0u, 300u});
+  swarm.lanes.overflow_read_lanes = one_of(pauses, {0u, 0u, 2u});
 }
 
 void draw_node(Rng rng, Swarm& swarm) {

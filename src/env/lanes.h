@@ -36,6 +36,11 @@ class Lanes {
   [[nodiscard]] virtual unsigned read_lanes() const = 0;
   // How many long_read lanes exist, at least 1. Constant.
   [[nodiscard]] virtual unsigned long_read_lanes() const { return 1; }
+  // How many further read lanes exist for times when reads wait for the disk. Their numbers follow
+  // those of read_lanes(). Constant.
+  [[nodiscard]] virtual unsigned overflow_read_lanes() const { return 0; }
+  // In the `done` of a read lane's only job: about how long its work waited for the disk.
+  [[nodiscard]] virtual Duration disk_wait(LaneId /*lane*/) const { return {}; }
 };
 
 // lanes.run() for work that returns a value: `done` receives it.

@@ -97,7 +97,9 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
                                               "again; serving requests");
                       }}),
       applier(env, applier_options(options), consensus, *database, applier_listener()),
-      read_pool(env, std::move(storage.readers), options.pending_reads_max, on_failure()),
+      read_pool(
+          env, std::move(storage.readers), [this] { return database->new_reader(); },
+          options.pending_reads_max, on_failure()),
       snapshotter(env, snapshotter_options(options), log->stretches(), consensus, *database,
                   {.relieve =
                        [this] {

@@ -13,7 +13,8 @@ namespace THIS_FILE {
 
 using Texts = std::vector<std::string>;
 
-// One short worker, "s0", and three long ones. A job runs when the test says so.
+// One short worker, "s0", two overflow workers and three long ones. A job runs when the test says
+// so.
 class ManualLanes final : public env::Lanes {
  public:
   void run(env::LaneId lane, env::Task work, env::Task done) override {
@@ -23,6 +24,8 @@ class ManualLanes final : public env::Lanes {
   }
   [[nodiscard]] unsigned read_lanes() const override { return 1; }
   [[nodiscard]] unsigned long_read_lanes() const override { return 3; }
+  [[nodiscard]] unsigned overflow_read_lanes() const override { return 2; }
+  [[nodiscard]] Duration disk_wait(env::LaneId /*lane*/) const override { return wait; }
   [[nodiscard]] Texts busy() const {
     Texts names;
     for (const auto& [name, job] : jobs_) names.push_back(name);
@@ -33,6 +36,8 @@ class ManualLanes final : public env::Lanes {
     jobs_.at(name).first();
     jobs_.extract(name).mapped().second();
   }
+
+  Duration wait{};  // Of each job for the disk.
 
  private:
   std::map<std::string, std::pair<env::Task, env::Task>> jobs_;
@@ -101,6 +106,18 @@ class ReadPools : public testing::Test {
     }
   }
 
+  Result<std::unique_ptr<sql::Reader>> open_reader() {
+    if (!can_open_) return fail(Errc::busy, "out of memory");
+    return std::make_unique<EchoReader>([this](Duration time) { pass(time); });
+  }
+  // Leaves the pool idle, after reads that have waited 3 ms each.
+  void find_disk_slow() {
+    lanes_.wait = milliseconds(3);
+    try_all({"a", "b", "c"});
+    answered_.clear();
+  }
+
+  bool can_open_ = true;
   ManualClock clock_;
   ManualTurns turns_{clock_};
   ManualLanes lanes_;
@@ -108,10 +125,11 @@ class ReadPools : public testing::Test {
   NoPeers peers_;
   NoLog log_;
   Texts answered_;
-  ReadPool pool_{
-      {clock_, turns_, lanes_, disk_, peers_, log_}, readers(), 5, [](const Error& error) {
-        FAIL() << error.text;
-      }};
+  ReadPool pool_{{clock_, turns_, lanes_, disk_, peers_, log_},
+                 readers(),
+                 [this] { return open_reader(); },
+                 5,
+                 [](const Error& error) { FAIL() << error.text; }};
 };
 
 TEST_F(ReadPools, short_reads_share_a_batch_and_a_health_check_comes_first) {
@@ -198,6 +216,39 @@ TEST_F(ReadPools, a_classification_restarts_like_a_read) {
   EXPECT_TRUE(verdicts.empty());
   lanes_.finish("l0");
   EXPECT_EQ(verdicts, std::vector{true});
+}
+
+TEST_F(ReadPools, a_single_wait_for_the_disk_starts_no_overflow_worker) {
+  lanes_.wait = milliseconds(3);
+  try_all({"a"});
+  for (const char* command : {"b", "c", "d"}) ask(command);
+  EXPECT_EQ(lanes_.busy(), Texts{"s0"});
+}
+
+TEST_F(ReadPools, reads_overlap_while_they_wait_for_the_disk_and_no_longer) {
+  find_disk_slow();
+  for (const char* command : {"a", "b", "c"}) ask(command);
+  for (const char* opening : {"s1", "s2"}) lanes_.finish(opening);
+  EXPECT_EQ(lanes_.busy(), (Texts{"s0", "s1", "s2"}));
+  for (const char* worker : {"s2", "s1", "s0"}) lanes_.finish(worker);
+  EXPECT_EQ(answered_, (Texts{"c", "b", "a"}));
+
+  lanes_.wait = {};
+  for (int i = 0; i < 160; ++i) {
+    ask("cached");
+    lanes_.finish("s1");
+  }
+  for (const char* command : {"a", "b", "c"}) ask(command);
+  EXPECT_EQ(lanes_.busy(), Texts{"s0"});
+}
+
+TEST_F(ReadPools, reads_go_on_if_an_overflow_worker_cannot_open_its_connection) {
+  can_open_ = false;
+  find_disk_slow();
+  for (const char* command : {"a", "b"}) ask(command);
+  for (const char* worker : {"s1", "s0", "s0"}) lanes_.finish(worker);
+  EXPECT_EQ(answered_, (Texts{"a", "b"}));
+  EXPECT_TRUE(lanes_.busy().empty());
 }
 
 TEST_F(ReadPools, a_full_queue_refuses_further_reads) {

@@ -21,6 +21,7 @@
 #include "host/os/hardware.h"
 
 #include "host/disk/direct_read.h"
+#include "host/os/disk_wait.h"
 #include "host/os/file_mapping.h"
 #include "sql/util/file_layout.h"
 #include "sql/vfs/temp_names.h"
@@ -140,6 +141,7 @@ class PosixFile final : public env::File {
   }
 
   Result<std::size_t> read(std::uint64_t offset, std::span<char> into) override {
+    const DiskWaitScope wait;
     if (into.size() == sql::kPageBytes && mapping_ && is_serving_read() &&
         mapping_->copy(fd_, offset, into))
       return into.size();

@@ -10,6 +10,8 @@ namespace {
 
 constexpr std::uint64_t kClientsMin = 256u << 20;
 
+}  // namespace
+
 std::uint64_t address_limit() {
   std::uint64_t bytes = UINT64_MAX;
   for (const auto resource : {RLIMIT_AS, RLIMIT_DATA}) {
@@ -18,8 +20,6 @@ std::uint64_t address_limit() {
   }
   return bytes;
 }
-
-}  // namespace
 
 std::uint64_t machine_memory() {
   return std::min(process_resources().memory_bytes, address_limit());

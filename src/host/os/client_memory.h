@@ -6,6 +6,9 @@
 
 namespace lockstep::host {
 
+// The smaller of `ulimit -v` and `ulimit -d`, or UINT64_MAX without either.
+std::uint64_t address_limit();
+
 // What this process may have: the machine's memory, or what its control group or ulimit allows.
 std::uint64_t machine_memory();
 

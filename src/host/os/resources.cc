@@ -16,6 +16,9 @@ namespace {
 constexpr std::uint64_t kRecommendedMemoryBytes = 512u << 20;
 constexpr unsigned kConcurrentReadsMin = 2;
 constexpr unsigned kReadsWithAnyMemory = 8;
+constexpr std::uint64_t kOverflowReadsMin = 6;
+// Each one has two files open, and host/os/descriptors.cc reserves about a hundred for the node.
+constexpr std::uint64_t kOverflowReadsMax = 16;
 constexpr unsigned kIoThreadsMax = 8;
 
 MachineResources read_machine_resources() {
@@ -39,6 +42,12 @@ unsigned Resources::concurrent_reads() const {
   constexpr std::uint64_t kMemoryPerRead = std::uint64_t{256} << 20U;
   const auto most = std::max<std::uint64_t>(kReadsWithAnyMemory, memory_bytes / kMemoryPerRead);
   return std::clamp(cpus(), kConcurrentReadsMin, static_cast<unsigned>(most));
+}
+
+unsigned Resources::overflow_reads() const {
+  constexpr std::uint64_t kMemoryPerRead = std::uint64_t{128} << 20U;
+  return static_cast<unsigned>(
+      std::clamp(memory_bytes / kMemoryPerRead, kOverflowReadsMin, kOverflowReadsMax));
 }
 
 unsigned Resources::io_threads() const {

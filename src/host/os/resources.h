@@ -23,6 +23,9 @@ struct Resources {
   // The number of reads that run at the same time: cpus(), but at least 2. Beyond 8, each needs
   // 256 MiB of memory.
   [[nodiscard]] unsigned concurrent_reads() const;
+  // The number of further reads that run while reads wait for the disk: one for each 128 MiB of
+  // memory, between 6 and 16.
+  [[nodiscard]] unsigned overflow_reads() const;
   // The number of threads for HTTP under load: three quarters of cpus(), and at most 8. With two
   // CPUs there is none, because the thread switches cost as much as the thread gains.
   [[nodiscard]] unsigned io_threads() const;

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <utility>
 
+#include "host/os/disk_wait.h"
 #include "host/os/file_mapping.h"
 #include "host/runtime/out_of_memory.h"
 
@@ -179,7 +180,10 @@ void Lane::pass_on() {
 void Lane::run(Job& job) {
   const auto began = std::chrono::steady_clock::now();
   is_serving_read() = traits_.serves_reads;
+  if (traits_.measures_disk_wait) measured_disk_wait() = Duration::zero();
   job.work();
+  if (const auto waited = std::exchange(measured_disk_wait(), std::nullopt))
+    disk_wait_.store(*waited, std::memory_order_relaxed);
   is_serving_read() = false;
   job.work = nullptr;
   if (std::chrono::steady_clock::now() - began > kShortJobMax)

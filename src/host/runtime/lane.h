@@ -55,6 +55,7 @@ class Lane final : public IdleJob {
     bool has_low_cpu_priority = false;
     bool has_low_disk_priority = false;
     bool serves_reads = false;
+    bool measures_disk_wait = false;
   };
   Lane(Completions& completions, Traits traits);
 
@@ -68,6 +69,8 @@ class Lane final : public IdleJob {
   // How many jobs were done by the strand thread, and how many by the lane's own.
   [[nodiscard]] std::uint64_t here() const { return here_; }
   [[nodiscard]] std::uint64_t elsewhere() const { return elsewhere_; }
+  // How long the last finished job waited for the disk, if the lane measures that.
+  [[nodiscard]] Duration disk_wait() const { return disk_wait_.load(std::memory_order_relaxed); }
 
  private:
   struct Job {
@@ -98,6 +101,7 @@ class Lane final : public IdleJob {
   // The lending thread's, between begin_here() and done_here() or done_late().
   Job running_;
 
+  std::atomic<Duration> disk_wait_{};
   std::atomic<unsigned> slow_ = 0;  // so many more jobs are not offered
   std::mutex mutex_;
   std::condition_variable wake_up_;

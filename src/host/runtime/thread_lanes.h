@@ -26,7 +26,8 @@ class Loop;
 class ThreadLanes final : public env::Lanes {
  public:
   // Starts the threads. `loop` outlives this object.
-  ThreadLanes(Loop& loop, unsigned read_lanes, unsigned long_read_lanes = 1);
+  ThreadLanes(Loop& loop, unsigned read_lanes, unsigned long_read_lanes = 1,
+              unsigned overflow_read_lanes = 0);
   ~ThreadLanes() override;  // stop()
   ThreadLanes(const ThreadLanes&) = delete;
   ThreadLanes& operator=(const ThreadLanes&) = delete;
@@ -34,6 +35,8 @@ class ThreadLanes final : public env::Lanes {
   void run(env::LaneId lane, env::Task work, env::Task done) override;
   [[nodiscard]] unsigned read_lanes() const override { return read_lanes_; }
   [[nodiscard]] unsigned long_read_lanes() const override { return long_read_lanes_; }
+  [[nodiscard]] unsigned overflow_read_lanes() const override { return overflow_read_lanes_; }
+  [[nodiscard]] Duration disk_wait(env::LaneId id) const override;
 
   // Strand thread. Waits for the jobs that are running, drops those that are not, joins the
   // threads. No `done` runs afterwards, and run() does nothing. Comes before the node is destroyed:
@@ -47,10 +50,11 @@ class ThreadLanes final : public env::Lanes {
   [[nodiscard]] Counts counts(env::LaneId id);
 
  private:
-  Lane& lane(env::LaneId id) { return *lanes_.at(id.kind).at(id.number); }
+  [[nodiscard]] Lane& lane(env::LaneId id) const { return *lanes_.at(id.kind).at(id.number); }
 
   const unsigned read_lanes_;
   const unsigned long_read_lanes_;
+  const unsigned overflow_read_lanes_;
   bool stopped_ = false;
   std::shared_ptr<Completions> completions_;
   std::map<env::LaneKind, std::vector<std::unique_ptr<Lane>>> lanes_;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "host/os/client_memory.h"
 #include "host/os/resources.h"
 #include "host/runtime/loop.h"
 #include "host/runtime/out_of_memory.h"
@@ -21,8 +22,8 @@ constexpr Duration kLastJobsTimeout = seconds(5);
 
 class ThreadRuntime final : public api::NodeRuntime {
  public:
-  ThreadRuntime(Loop& loop, unsigned readers)
-      : turns_(loop), lanes_(loop, readers, readers + kExtraLongReaders) {}
+  ThreadRuntime(Loop& loop, unsigned readers, unsigned overflow_readers)
+      : turns_(loop), lanes_(loop, readers, readers + kExtraLongReaders, overflow_readers) {}
 
   env::Turns& turns() override { return turns_; }
   env::Lanes& lanes() override { return lanes_; }
@@ -39,7 +40,10 @@ class ThreadRuntime final : public api::NodeRuntime {
 }  // namespace
 
 std::unique_ptr<api::NodeRuntime> new_thread_runtime(Loop& loop) {
-  return std::make_unique<ThreadRuntime>(loop, process_resources().concurrent_reads());
+  const Resources& resources = process_resources();
+  // Under `ulimit -v` or `-d`, each thread's stack would take 32 MiB from the memory for writes.
+  const unsigned overflow_readers = address_limit() == UINT64_MAX ? resources.overflow_reads() : 0;
+  return std::make_unique<ThreadRuntime>(loop, resources.concurrent_reads(), overflow_readers);
 }
 
 std::shared_ptr<void> resolve_join_over_http(Loop& loop, LogSink& log, api::JoinLookup lookup,

@@ -20,23 +20,34 @@ constexpr Tunable<std::uint64_t> kShortSteps{"read_fast_path_steps", 4'000};
 // Steps do not bound the time of a read that waits for the disk or calls a slow function.
 constexpr Tunable<Duration> kShortTimeLimit{"read_fast_path_timeout", milliseconds(10)};
 constexpr Tunable<Duration> kLastWorkerTimeLimit{"read_last_worker_timeout", milliseconds(100)};
+// A read may wait this long for the disk on average, because the CPUs then limit the rate. Overflow
+// workers run while the excess is above a threshold. Its cap lets them stop within 160 cached
+// reads.
+constexpr Duration kDiskWaitAllowance = microseconds(50);
+constexpr Duration kExcessDiskWaitToOverflow = milliseconds(8);
+constexpr Duration kExcessDiskWaitMax = milliseconds(16);
 // A longer db_timeout might overflow the clock.
 constexpr Duration kTimeoutMax = std::chrono::hours(24 * 365);
 
 }  // namespace
 
 ReadPool::ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> readers,
-                   std::uint64_t queue_max, std::function<void(Error)> failed)
+                   OpenReader open_reader, std::uint64_t queue_max,
+                   std::function<void(Error)> failed)
     : env_(env),
       queue_max_(queue_max),
       failed_(std::move(failed)),
-      short_workers_(env.lanes.read_lanes()),
+      open_reader_(std::move(open_reader)),
+      regular_workers_(env.lanes.read_lanes()),
+      short_workers_(regular_workers_ + env.lanes.overflow_read_lanes()),
+      open_short_workers_(regular_workers_),
       watcher_(env, kShortTimeLimit(), [this] { watch(); }) {
-  CHECK(readers.size() == short_workers_ + env.lanes.long_read_lanes());
+  CHECK(readers.size() == regular_workers_ + env.lanes.long_read_lanes());
   for (unsigned i = 0; i < short_workers_; ++i)
-    workers_.push_back({{env::LaneKind::read, i}, std::move(readers[i])});
+    workers_.push_back(
+        {{env::LaneKind::read, i}, i < regular_workers_ ? std::move(readers[i]) : nullptr});
   for (unsigned i = 0; i < env.lanes.long_read_lanes(); ++i)
-    workers_.push_back({{env::LaneKind::long_read, i}, std::move(readers[short_workers_ + i])});
+    workers_.push_back({{env::LaneKind::long_read, i}, std::move(readers[regular_workers_ + i])});
 }
 
 void ReadPool::record_in(sql::StatementStatistics& statistics) {
@@ -72,13 +83,47 @@ void ReadPool::submit(std::unique_ptr<Read> read) {
 }
 
 void ReadPool::start_short_reads() {
-  for (Worker& worker : std::span(workers_).first(short_workers_)) {
-    if (worker.batch || short_queue_.empty()) continue;
+  const bool overflows = excess_disk_wait_ > kExcessDiskWaitToOverflow;
+  const std::size_t count = overflows ? open_short_workers_ : regular_workers_;
+  for (std::size_t i = 0; i < count && !short_queue_.empty(); ++i) {
+    // Overflow workers come first, because a regular worker's job may run inline, and the event
+    // loop would then wait for the disk too.
+    Worker& worker = workers_[(regular_workers_ + i) % count];
+    if (worker.batch) continue;
     // A fair share keeps one worker from taking all reads while another is idle.
-    const std::size_t share = (short_queue_.size() + short_workers_ - 1) / short_workers_;
+    const std::size_t share = (short_queue_.size() + count - 1) / count;
     start(worker, short_queue_, short_queue_.begin(), std::min(share, kBatchReadsMax()),
           kShortTimeLimit());
   }
+  if (overflows && !short_queue_.empty()) open_overflow_worker();
+}
+
+// After a failure the pool goes on with the workers that it has, and tries again when the disk is
+// next found slow. If the failure is final, the next read meets it too.
+void ReadPool::open_overflow_worker() {
+  if (is_opening_ || is_retired_ || open_short_workers_ == short_workers_) return;
+  is_opening_ = true;
+  env_.lanes.run(
+      workers_[open_short_workers_].lane,
+      [this] {
+        if (auto reader = open_reader_()) opened_ = std::move(*reader);
+      },
+      life_.guard([this] {
+        is_opening_ = false;
+        if (opened_ == nullptr) {
+          excess_disk_wait_ = {};
+          return;
+        }
+        if (is_retired_) opened_->retire();
+        workers_[open_short_workers_++].reader = std::move(opened_);
+        start_short_reads();
+      }));
+}
+
+void ReadPool::note_disk_wait(Duration wait, std::size_t reads) {
+  const Duration allowance = kDiskWaitAllowance * static_cast<Duration::rep>(reads);
+  excess_disk_wait_ =
+      std::clamp(excess_disk_wait_ + wait - allowance, Duration::zero(), kExcessDiskWaitMax);
 }
 
 void ReadPool::start_long_reads() {
@@ -187,6 +232,7 @@ void ReadPool::finish(Worker& worker) {
   const auto batch = std::move(worker.batch);
   if (worker.samples) statistics_->add_reads(*worker.samples, env_.clock.now() - batch->started);
   if (!batch->end) return failed_(batch->end.error());
+  if (!worker.is_long()) note_disk_wait(env_.lanes.disk_wait(worker.lane), batch->reads.size());
   for (auto& read : batch->reads) {
     if (read->result || read->result.error().code == Errc::out_of_service) continue;
     const Errc code = read->result.error().code;
@@ -262,7 +308,9 @@ void ReadPool::interrupt(Duration age) {
 }
 
 void ReadPool::retire() {
-  for (const Worker& worker : workers_) worker.reader->retire();
+  is_retired_ = true;
+  for (const Worker& worker : workers_)
+    if (worker.reader) worker.reader->retire();
   interrupt(Duration::zero());
 }
 

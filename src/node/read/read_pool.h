@@ -6,6 +6,9 @@
 // Its last idle worker gives each read only 100 ms, so a read of a few milliseconds does not wait
 // for reads that take minutes.
 //
+// The short pool has one worker for each CPU. While its reads wait for the disk, it also uses
+// overflow workers, so that the waits overlap. Cached reads are faster in batches on few workers.
+//
 // A read ends within 20 ms of its db_timeout, or of its client's disconnect. Event loop only.
 #pragma once
 
@@ -28,10 +31,13 @@ namespace lockstep::node {
 
 class ReadPool {
  public:
-  // `readers` has one for each read lane, and then one for each long_read lane. At most `queue_max`
-  // reads wait. `failed` reports a broken disk or a damaged database, which is final.
-  ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> readers, std::uint64_t queue_max,
-           std::function<void(Error)> failed);
+  using OpenReader = std::function<Result<std::unique_ptr<sql::Reader>>()>;
+
+  // `readers` has one for each read lane, and then one for each long_read lane. An overflow worker
+  // calls `open_reader` when it is first needed. At most `queue_max` reads wait. `failed` reports a
+  // broken disk or a damaged database, which is final.
+  ReadPool(env::Env env, std::vector<std::unique_ptr<sql::Reader>> readers, OpenReader open_reader,
+           std::uint64_t queue_max, std::function<void(Error)> failed);
 
   // Fails with Errc::busy if the queues are full. The result carries `raft_index`. After a final
   // failure `done` is dropped.
@@ -79,7 +85,7 @@ class ReadPool {
   };
   struct Worker {
     env::LaneId lane;
-    std::unique_ptr<sql::Reader> reader;
+    std::unique_ptr<sql::Reader> reader;                   // Null until an overflow worker opens.
     std::shared_ptr<Batch> batch = nullptr;                // Null while it is idle.
     std::unique_ptr<sql::SampleBuffer> samples = nullptr;  // Null without statistics.
     [[nodiscard]] bool is_long() const { return lane.kind == env::LaneKind::long_read; }
@@ -89,6 +95,8 @@ class ReadPool {
   [[nodiscard]] bool is_held(const Read& read) const;
   void submit(std::unique_ptr<Read> read);
   void start_short_reads();
+  void open_overflow_worker();
+  void note_disk_wait(Duration wait, std::size_t reads);
   void start_long_reads();
   void start(Worker& worker, Queue& queue, const Queue::iterator& first, std::size_t count,
              Duration time_limit);
@@ -104,8 +112,16 @@ class ReadPool {
   env::Env env_;
   const std::uint64_t queue_max_;
   std::function<void(Error)> failed_;
-  const std::size_t short_workers_;
-  std::vector<Worker> workers_;  // The short pool comes first.
+  const OpenReader open_reader_;
+  const std::size_t regular_workers_;
+  const std::size_t short_workers_;  // The regular ones and the overflow workers.
+  std::vector<Worker> workers_;      // Regular workers, overflow workers, and the long pool.
+  std::size_t open_short_workers_;   // So many at the front of `workers_` have a reader.
+  bool is_opening_ = false;
+  std::unique_ptr<sql::Reader> opened_;  // Belongs to the opening worker until its job is done.
+  bool is_retired_ = false;
+  // By how much recent short reads have waited longer for the disk than their allowance.
+  Duration excess_disk_wait_{};
   Queue short_queue_;
   Queue long_queue_;
   std::optional<TimePoint> held_since_;

@@ -27,6 +27,12 @@ TEST(Resources, a_cpu_quota_is_rounded_up_to_readers) {
   EXPECT_EQ(limited_to(1024, 100).cpu_source, "cgroup");
 }
 
+TEST(Resources, at_least_eight_reads_can_wait_for_the_disk) {
+  EXPECT_EQ(limited_to(256, 100).concurrent_reads() + limited_to(256, 100).overflow_reads(), 8u);
+  EXPECT_EQ(limited_to(1024, 100).overflow_reads(), 8u);
+  EXPECT_EQ(limited_to(8192, 100).overflow_reads(), 16u);
+}
+
 TEST(Resources, affinity_counts_when_it_is_below_the_quota) {
   const Resources pinned = limit_resources({kMiB, 64, 4}, {{}, 6000});
   EXPECT_EQ(pinned.concurrent_reads(), 4u);
