@@ -46,6 +46,7 @@ Status let_extensions_write(sqlite3* db, Authorizer* authorizer);
 // PRAGMA case_sensitive_like reinstalls the built-in LIKE. This puts back that of an extension,
 // such as ICU. Precondition: no statement is running.
 Status restore_extension_like(sqlite3* db, Authorizer* authorizer);
+bool extensions_replace_like();
 // Like sqlite3_close(), but first finalizes the statements that extensions have left behind.
 int close_connection(sqlite3* db);
 

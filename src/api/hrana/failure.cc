@@ -23,14 +23,9 @@ constexpr auto kSqliteCodeNames = std::to_array<std::string_view>(
      "SQLITE_MISMATCH", "SQLITE_MISUSE",  "SQLITE_NOLFS",    "SQLITE_AUTH",     "SQLITE_FORMAT",
      "SQLITE_RANGE",    "SQLITE_NOTADB"});
 
-Code code_of_sqlite(int extended_code, std::string_view text) {
+Code code_of_sqlite(int extended_code) {
   const auto primary = static_cast<std::size_t>(extended_code) & 0xffU;
-  const std::string_view name =
-      kSqliteCodeNames.at(primary < kSqliteCodeNames.size() ? primary : 0);
-  // An error such as "no such table" gets SQLITE_SCHEMA if the schema changes again just after
-  // SQLite has reloaded it. The error holds for the reloaded schema, so it keeps its usual code.
-  const bool is_ordinary = name == "SQLITE_SCHEMA" && !text.contains("schema has changed");
-  return {is_ordinary ? "SQLITE_ERROR" : name, 400};
+  return {kSqliteCodeNames.at(primary < kSqliteCodeNames.size() ? primary : 0), 400};
 }
 
 Failure failure_of_response(const Response& response) {
@@ -76,8 +71,7 @@ Failure failure_of(const node::StreamError& error) {
   using Kind = node::StreamError::Kind;
   switch (error.kind) {
     case Kind::sql:
-      return {code_of_sqlite(error.sqlite_code, error.text),
-              error.text.substr(0, kErrorTextBytesMax)};
+      return {code_of_sqlite(error.sqlite_code), error.text.substr(0, kErrorTextBytesMax)};
     case Kind::busy:
       return failure(kBusy, error.text);
     case Kind::conflict:

@@ -60,3 +60,5 @@
  "the statement statistics omit the time for which an idle transaction holds the writer"},
 {"statistics_show_quoted_values", "the statement statistics show a string in double quotes"},
 {"statistics_unbounded", "the statement statistics never evict an entry"},
+{"old_schema_kept", "a reader prepares and describes statements with the schema that it last saw"},
+{"stream_settings_leak", "the PRAGMAs of a stream stay set for the next user of the connection"},

@@ -217,7 +217,7 @@ Result<StreamProgress> BatchExecutor::end_stream(StreamProgress progress, Stream
   } else if (LOCKSTEP_BUG(stream_state_leaks) && progress.state.has_connection) {
     progress.state.has_connection = false;
   } else if (progress.state.has_connection) {
-    TRY(session_->set_aside());
+    TRY(session_->set_aside(end != StreamEnd::commit && overlay_.pages_written() > 0));
     set_aside_.insert_or_assign(*holder_, std::move(session_));
   } else {
     TRY(session_->leave_stream(counters_));

@@ -9,7 +9,7 @@
 #include "base/no_memory.h"
 #include "sql/backup/backup.h"
 #include "sql/exec/request_runner.h"
-#include "sql/statistics/samples.h"
+#include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
 #include "wire/cluster_stamp.h"
 
@@ -90,21 +90,7 @@ Result<std::unique_ptr<ConnectionReader>> ConnectionReader::open(DatabaseFiles& 
 Result<CommandResult> ConnectionReader::query(std::string_view bytes, const Asker& asker) {
   if (Status renewed = renew_connection(); !renewed)
     return unless_fatal(std::move(renewed).error());
-  auto result = run(bytes, asker);
-  const bool fails_trial = !result && result.error().code == Errc::not_short;
-  if (!fails_trial || !finds_new_schema()) return result;
-  SampleBuffer::restart_request();
   return run(bytes, asker);
-}
-
-// To read a changed schema again may take more than a trial allows, and then none would ever pass
-// on this connection. So that is done outside of them. A failure is for the next query to meet.
-bool ConnectionReader::finds_new_schema() {
-  const auto version = connection_->value_of("PRAGMA schema_version");
-  if (!version || *version == schema_version_) return false;
-  if (!connection_->value_of("SELECT count(*) FROM sqlite_schema")) return false;
-  schema_version_ = *version;
-  return true;
 }
 
 Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker& asker) {
@@ -127,7 +113,7 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   connection_->enter(*command);
   limit(command->db_timeout, asker);
   const MeterScope meter(connection_->meter());
-  if ((shares || command->transaction) && !connection_->in_transaction()) {
+  if (command->transaction && !connection_->in_transaction()) {
     const Status begun = connection_->run(HostSql::begin_read);
     if (!begun) return unless_fatal(begun.error());
   }
@@ -155,14 +141,15 @@ Status ConnectionReader::end_row() {
 }
 
 Status ConnectionReader::end_transaction() {
+  connection_->schema_pin().release();
   return connection_->in_transaction() ? connection_->run(HostSql::rollback) : Status();
 }
 
 // Undoes the PRAGMAs of the previous request.
 Status ConnectionReader::restore_settings() {
-  if (!connection_->authorizer().changed_connection()) return {};
+  if (connection_->settings().are_default()) return {};
   TRY(end_transaction());
-  return connection_->restore_pragmas();
+  return connection_->settings().use({});
 }
 
 Status ConnectionReader::read_statements(const wire::Command& command, Found& found) {
@@ -179,6 +166,9 @@ Status ConnectionReader::read_statements(const wire::Command& command, Found& fo
       continue;
     }
     const bool is_backup = command.kind == wire::CommandKind::backup;
+    // The pin of the last statement stays, so that the queries of a row share its transaction.
+    if (&text != &command.statements.front() && !command.transaction)
+      connection_->schema_pin().release();
     TRY_ASSIGN(StatementResult && one, is_backup ? back_up(text, found) : read_text(text, found));
     // Without a word, too: see Connection::is_fatal().
     if (command.transaction && !connection_->in_transaction() && connection_->is_fatal(SQLITE_OK))
@@ -260,8 +250,6 @@ Result<StatementResult> ConnectionReader::failed_read(int code, Found& found) {
 
 Result<StatementResult> ConnectionReader::read_text(const wire::Statement& text, Found& found) {
   if (auto bad_name = check_names(text.parameters)) return read_error(std::move(*bad_name));
-  // A PRAGMA that finds nothing to check in an outdated schema does not notice that it is outdated.
-  if (begins_with_word(text.sql, "pragma")) finds_new_schema();
   Preparer preparer(*connection_, &cache_, text.sql);
   Statement statement;
   std::size_t start = 0;
@@ -278,6 +266,8 @@ Result<StatementResult> ConnectionReader::read_text(const wire::Statement& text,
     start += used;
   }
   if (statement.get() == nullptr) return StatementResult{};
+  // Beside an active statement, VACUUM would fail with another error than other writes.
+  if (!statement.is_read_only()) connection_->schema_pin().release();
   return read_rows(statement, found);
 }
 
@@ -353,13 +343,6 @@ Result<StatementResult> ConnectionReader::back_up(const wire::Statement& form, F
 
 Result<bool> ConnectionReader::is_read_only(std::string_view bytes, const Asker& asker) {
   if (!renew_connection()) return false;
-  auto result = classify(bytes, asker);
-  const bool fails_trial = !result && result.error().code == Errc::not_short;
-  if (fails_trial && finds_new_schema()) result = classify(bytes, asker);
-  return result;
-}
-
-Result<bool> ConnectionReader::classify(std::string_view bytes, const Asker& asker) {
   const auto command = wire::decode_command(bytes);
   if (!command) return false;
   // Refused by whoever runs it: a reader does that without a log entry.
@@ -377,6 +360,7 @@ Result<bool> ConnectionReader::classify(std::string_view bytes, const Asker& ask
     return (is_first || !must_end(asker)) && text_is_read_only(text.sql);
   });
   connection_->meter().draw_on(nullptr);
+  connection_->schema_pin().release();
   if (only_reads) return true;
   // What was not looked at to its end must not go the way of a write.
   if (interruption_.is_put_off()) return fail(Errc::preempted, "the read was put off");
@@ -399,6 +383,9 @@ bool ConnectionReader::text_is_read_only(std::string_view sql) {
     if (preparer.next(statement) != SQLITE_OK) return false;
     if (statement.get() == nullptr) continue;
     if (!statement.is_read_only() && !statement.is_explain()) return false;
+    // For SQLite, DROP TRIGGER IF EXISTS only reads while there is no such trigger. There may be
+    // one by the time it runs.
+    if (is_writing_word(statement.word())) return false;
   }
   return true;
 }

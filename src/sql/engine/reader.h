@@ -58,7 +58,6 @@ class ConnectionReader final : public Reader {
     RowsHash given_rows = {};  // For a statement on a snapshot.
   };
   Result<CommandResult> run(std::string_view command, const Asker& asker);
-  bool finds_new_schema();
   void limit(Duration timeout, const Asker& asker);
   Status end_transaction();
   Status restore_settings();
@@ -71,13 +70,13 @@ class ConnectionReader final : public Reader {
   Status count(std::uint64_t bytes, Rows* rows, Found& found);
   Status give(Rows* rows, Found& found);
   Result<StatementResult> failed_read(int code, Found& found);
-  Result<bool> classify(std::string_view command, const Asker& asker);
   bool must_end(const Asker& asker);
   bool text_is_read_only(std::string_view sql);
   // reader_stream.cc
   Result<CommandResult> run_for_stream(const wire::Command& command, const Asker& asker);
   Status renew_connection();
   Result<CommandResult> unless_fatal(Error error);
+  Status use_settings_of(const StreamState& state);
   Status enter_stream(const wire::Command& command, StreamRead& read);
   Result<CommandResult> read_for_stream(const wire::Command& command, const Asker& asker,
                                         StatementCache& cache);
@@ -92,7 +91,6 @@ class ConnectionReader final : public Reader {
   const std::uint64_t part_bytes_;
   const std::uint64_t whole_bytes_;
   bool in_row_ = false;
-  std::string schema_version_;  // after the last trial that failed
 };
 
 }  // namespace lockstep::sql

@@ -8,6 +8,7 @@
 #include "sql/engine/reader.h"
 #include "sql/exec/own_tables.h"
 #include "sql/extensions.h"
+#include "sql/sandbox/pragma_policy.h"
 #include "sql/stream/stream_statement.h"
 #include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
@@ -17,29 +18,14 @@ namespace {
 
 // Hundreds of snapshots may be open, so each has a small page cache.
 constexpr int kSnapshotCachePages = 128;
-// It always returns a row, and its cost does not grow with the schema.
-constexpr char kReadSchema[] = "SELECT max(rowid) FROM sqlite_schema";
-
-// SQLite ignores this PRAGMA while any statement is active, as the anchor of a snapshot always is.
-bool replaces_like(std::string_view sql) {
-  return begins_with_word(sql, "pragma") && to_lower(sql).contains("case_sensitive_like");
-}
 
 }  // namespace
 
 struct ReadSnapshot::Parts {
-  Parts() = default;
-  Parts(const Parts&) = delete;
-  Parts& operator=(const Parts&) = delete;
-  ~Parts() { sqlite3_finalize(anchor); }
-
   std::unique_ptr<Connection> connection;  // Null until the first read.
   StatementCache cache;
-  // This statement stays active while the snapshot is open. A read may fail for lack of
-  // memory, after which SQLite rolls back but keeps the view of an active statement.
-  sqlite3_stmt* anchor = nullptr;
 
-  [[nodiscard]] bool is_open() const { return sqlite3_stmt_busy(anchor) != 0; }
+  [[nodiscard]] bool is_open() const { return connection->schema_pin().is_held(); }
 };
 
 ReadSnapshot::ReadSnapshot() : parts_(std::make_unique<Parts>()) {}
@@ -48,7 +34,7 @@ ReadSnapshot::~ReadSnapshot() = default;
 void ReadSnapshot::end() {
   Connection* const connection = parts_->connection.get();
   if (connection == nullptr) return;
-  sqlite3_reset(parts_->anchor);
+  connection->schema_pin().end_hold();
   if (connection->in_transaction() && !connection->run(HostSql::rollback))
     parts_ = std::make_unique<Parts>();
 }
@@ -65,7 +51,6 @@ Result<CommandResult> ConnectionReader::run_for_stream(const wire::Command& comm
   ReadSnapshot::Parts& parts = snapshot->parts();
   if (parts.connection != nullptr && !parts.is_open() &&
       parts.connection->has_outdated_extensions()) {
-    sqlite3_finalize(std::exchange(parts.anchor, nullptr));
     parts.cache.clear();
     parts.connection.reset();
   }
@@ -115,39 +100,40 @@ Result<CommandResult> ConnectionReader::unless_fatal(Error error) {
   return whole_error(std::move(error.text));
 }
 
+Status ConnectionReader::use_settings_of(const StreamState& state) {
+  ConnectionSettings& settings = connection_->settings();
+  SchemaPin& pin = connection_->schema_pin();
+  TRY(settings.use(state.pragmas));
+  if (state.pragmas.empty() || pin.take() == SQLITE_OK) return {};
+  // SQLite rejects some schemas under trusted_schema=OFF or case_sensitive_like. If the schema
+  // cannot be loaded without them either, the statement reports that.
+  TRY(settings.use({}));
+  if (pin.take() == SQLITE_OK) pin.release();
+  return settings.use(state.pragmas);
+}
+
 Status ConnectionReader::enter_stream(const wire::Command& command, StreamRead& read) {
-  ReadSnapshot::Parts* const parts = read.snapshot != nullptr ? &read.snapshot->parts() : nullptr;
-  if (parts == nullptr || !parts->is_open()) {
+  SchemaPin& pin = connection_->schema_pin();
+  if (!pin.is_held()) {
     TRY(end_transaction());
-    TRY(restore_settings());
     TRY(connection_->use_foreign_keys(
         read.state.foreign_keys.value_or(command.foreign_keys.value_or(options_.foreign_keys))));
-    const TrustScope trust(connection_->authorizer(), Trust::reader);
-    TRY(apply_pragmas(*connection_, read.state));
+    TRY(use_settings_of(read.state));
   }
-  if (parts == nullptr) {
-    // SQLite notices a changed schema only when it steps a statement that reads a table.
-    const bool needs_schema =
-        read.only_describes || begins_with_word(command.statements.front().sql, "pragma");
-    return needs_schema ? connection_->exec(kReadSchema) : Status();
-  }
+  if (read.snapshot == nullptr) return {};
   if (!connection_->in_transaction()) TRY(connection_->run(HostSql::begin_read));
-  if (parts->is_open()) return {};
-  const TrustScope trust(connection_->authorizer(), Trust::host);
-  if (parts->anchor == nullptr)
-    sqlite3_prepare_v3(connection_->handle(), kReadSchema, -1, SQLITE_PREPARE_PERSISTENT,
-                       &parts->anchor, nullptr);
-  if (parts->anchor != nullptr && sqlite3_step(parts->anchor) == SQLITE_ROW) return {};
+  if (pin.hold() == SQLITE_OK) return {};
   Error error = connection_->failure();
-  sqlite3_reset(parts->anchor);
+  if (!pin.error().empty()) error.text = "SQLite: " + pin.error();
   return std::unexpected(std::move(error));
 }
 
 Result<CommandResult> ConnectionReader::read_for_stream(const wire::Command& command,
                                                         const Asker& asker, StatementCache& cache) {
   StreamRead& read = *asker.stream_read;
+  // The pin of a snapshot is an active statement.
   if (read.snapshot != nullptr && !read.only_describes &&
-      replaces_like(command.statements.front().sql)) {
+      is_like_pragma(command.statements.front().sql)) {
     read.outcome.emplace();
     read.needs_writer = true;
     return CommandResult{};
@@ -197,6 +183,7 @@ Result<StatementOutcome> ConnectionReader::read_single(const wire::Statement& te
   }
   if (auto early = single.bind_or_describe(read.only_describes)) return std::move(*early);
   TRY_ASSIGN(outcome.result, read_rows(single.statement(), found));
+  single.note_end_of_deferral(read.state);
   if (found.ended)
     outcome.result.outcome = SqlError{.text = kReadInterrupted, .code = SQLITE_INTERRUPT};
   const auto* const error = std::get_if<SqlError>(&outcome.result.outcome);

@@ -49,8 +49,6 @@ Status WriteSession::connect(CounterState counters) {
   connection_.reset();
   pages_max_.reset();
   has_set_up_extensions_ = false;
-  kept_pragmas_.clear();
-  undo_kept_pragmas_.clear();
   TRY_ASSIGN(connection_, Connection::open_executor(context_.files, context_.options, file_));
   connection_->budget().watch(&context_.interruption);
   connection_->budget().offer_processor(context_.options.yield_in_write);
@@ -76,12 +74,18 @@ Status WriteSession::set_up_extensions(const wire::Command& command) {
   const Status done = let_extensions_write(connection_->handle(), &connection_->authorizer());
   if (connection_->is_fatal(SQLITE_OK)) return std::unexpected(connection_->failure());
   TRY(done);
+  TRY(connection_->settings().read_defaults());
   has_set_up_extensions_ = true;
   runner_->forget_schema();
   return capture_ ? capture_->after_statement() : Status();
 }
 
-// TEMP objects and the settings of PRAGMAs end with their request.
+bool WriteSession::needs_new_connection() const {
+  return connection_->authorizer().changed_connection() ||
+         !connection_->settings().can_be_restored();
+}
+
+// TEMP objects end with their request.
 Status WriteSession::reset_connection() {
   TRY(commit());
   const bool has_new_statistics = take_changed_statistics() && !LOCKSTEP_BUG(schema_not_reloaded);
@@ -107,7 +111,7 @@ Result<bool> WriteSession::can_share(const wire::Command& command) {
 Status WriteSession::prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
                                  const PragmaValues& pragmas) {
   TRY(set_up_extensions(command));
-  if (pragmas != kept_pragmas_) TRY(keep_pragmas(pragmas));
+  TRY(connection_->settings().use(pragmas));
   const bool foreign_keys = command.foreign_keys.value_or(context_.options.foreign_keys);
   if (!shares || foreign_keys != connection_->foreign_keys()) TRY(commit());
   TRY(connection_->use_foreign_keys(foreign_keys));
@@ -171,8 +175,14 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
     context_.changes.add_other(load_record());
     context_.changes.commit();
   }
-  const bool resets = connection_->authorizer().changed_connection() || replaces_database(command);
-  if (resets) TRY(reset_connection());
+  const bool reconnects = needs_new_connection() || replaces_database(command);
+  const bool resets = reconnects || !connection_->settings().are_default();
+  if (reconnects) {
+    TRY(reset_connection());
+  } else if (resets) {
+    TRY(commit());
+    TRY(connection_->settings().use({}));
+  }
   // The client sends a lost upload again, with the same key.
   if (has_key && (*result)->code != LoadErrc::upload_lost) {
     batch.changed_keys = true;
@@ -192,7 +202,8 @@ Status WriteSession::undo_shared() {
   TRY(connection_->check_rolled_back());
   runner_->forget_undone_schema();
   set_counters(connection_->handle(), counters_at_begin_);
-  return {};
+  // SQLite may have to load the schema again, which a stream's settings could prevent.
+  return connection_->settings().use({});
 }
 
 Result<std::optional<CommandResult>> WriteSession::carry_out(const wire::Command& command,
@@ -226,7 +237,7 @@ Result<CommandResult> WriteSession::upload(const wire::Command& command, Cluster
 }
 
 Status WriteSession::refresh_indexes(std::vector<std::string>& warnings) {
-  TRY(keep_pragmas({}));
+  TRY(connection_->settings().use({}));
   context_.versions.change_all();
   const CountersKept counters(connection_->handle());
   const TrustScope trust(connection_->authorizer(), Trust::host);

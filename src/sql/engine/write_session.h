@@ -4,7 +4,6 @@
 // Executor's worker only.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -61,9 +60,9 @@ class WriteSession {
   [[nodiscard]] bool in_transaction() const { return connection_->in_transaction(); }
   [[nodiscard]] RequestSize& request_size() { return request_size_; }
   Result<bool> can_share(const wire::Command& command);
-  using PragmaValues = std::map<std::string, std::string>;
   // Commits the shared transaction if the command cannot run in it, and applies the settings.
-  // Precondition: the `pragmas` can be kept (sql/stream/batched_statement.h).
+  // Precondition: the `pragmas` can be kept (sql/stream/batched_statement.h), or leave_stream()
+  // follows.
   Status prepare_for(const wire::Command& command, bool shares, const wire::Room& room,
                      const PragmaValues& pragmas = {});
   // Runs a request, after prepare_for(). If it `shares`, its transaction may stay open. Returns
@@ -104,8 +103,9 @@ class WriteSession {
   // Removes the stream's settings, except those that the next prepare_for() or enter_stream()
   // replaces, and restores the counters of rqlite's endpoints.
   Status leave_stream(CounterState counters);
-  // Between these two, other sessions may change the overlay.
-  Status set_aside();
+  // Between these two, other sessions may change the overlay. `is_undone`: the top layer is
+  // dropped meanwhile.
+  Status set_aside(bool is_undone);
   Status take_back();
   // Stores `result` with the command's idempotency key, and leaves a transaction open.
   Status remember(const wire::Command& command, std::uint64_t digest, const CommandResult& result,
@@ -114,8 +114,6 @@ class WriteSession {
  private:
   explicit WriteSession(const Context& context);
   Status connect(CounterState counters);
-  // Replaces the PRAGMAs that stay on the connection between the jobs of streams.
-  Status keep_pragmas(const PragmaValues& pragmas);
   Status set_up_extensions(const wire::Command& command);
   Status begin();
   // Calls `work` so that the request can be cancelled, and postponed if it may be.
@@ -135,6 +133,7 @@ class WriteSession {
                                        RequestRunner::StreamMode mode, bool is_observed,
                                        StreamProgress& progress, Batch& batch);
   void note_concurrency(StreamProgress& progress) const;
+  [[nodiscard]] bool needs_new_connection() const;
   Status reset_connection();
   Status ignore_references_to_keys();
 
@@ -149,9 +148,8 @@ class WriteSession {
   std::optional<KeyedAnswers> keys_;
   std::optional<std::uint32_t> pages_max_;  // As last set on the connection.
   bool has_set_up_extensions_ = false;      // On this connection.
-  PragmaValues kept_pragmas_;
-  std::string undo_kept_pragmas_;   // SQL.
-  CounterState counters_at_begin_;  // Of the shared transaction.
+  bool can_keep_settings_ = true;           // Those of the stream that has the connection.
+  CounterState counters_at_begin_;          // Of the shared transaction.
   // Present while the stream that has the connection is concurrent.
   struct Concurrent {
     RowChanges changes;

@@ -54,7 +54,8 @@ Result<std::optional<CommandResult>> WriteSession::run_batched(const WriteReques
   TRY_ASSIGN(StatementOutcome outcome,
              interruptibly(request, Duration::zero(), may_postpone, run_statement));
   set_counters(connection_->handle(), of_batch);
-  if (connection_->authorizer().changed_connection())
+  if (connection_->authorizer().changed_connection() ||
+      !connection_->authorizer().changed_settings().empty())
     return fail(kNeedsHold, "the statement has changed its connection");
   const bool rolled_back = runner_->take_rolled_back();
   batch.rolled_back = batch.rolled_back || rolled_back;

@@ -11,7 +11,6 @@
 #include "sql/statistics/samples.h"
 #include "sql/stream/batched_statement.h"
 #include "sql/stream/stream_statement.h"
-#include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -47,28 +46,14 @@ std::uint64_t digest_on_writer(const StatementOutcome& outcome, bool in_transact
 
 }  // namespace
 
-Status WriteSession::keep_pragmas(const PragmaValues& pragmas) {
-  TRY(connection_->exec(std::exchange(undo_kept_pragmas_, {}).c_str()));
-  for (const auto& [name, value] : pragmas) {
-    std::string pragma = "PRAGMA " + name;
-    // An extension may have changed the default.
-    TRY_ASSIGN(const std::string before, connection_->value_of(pragma.c_str()));
-    pragma += '=';
-    undo_kept_pragmas_.append(pragma).append(before).append(";");
-    TRY(connection_->exec(pragma.append(name_in_quotes(value)).c_str()));
-  }
-  kept_pragmas_ = pragmas;
-  return {};
-}
-
 Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room) {
   const StreamState& state = work.repeat ? work.repeat->start : work.state;
   wire::Command settings;
   settings.stamp = work.stamp.now;
   settings.foreign_keys = state.foreign_keys ? state.foreign_keys : work.stamp.foreign_keys;
-  const bool keeps_pragmas = can_keep_pragmas(state);
-  TRY(keeps_pragmas ? prepare_for(settings, false, room, state.pragmas)
-                    : prepare_for(settings, false, room));
+  can_keep_settings_ = can_keep_pragmas(state);
+  TRY(prepare_for(settings, false, room, state.pragmas));
+  runner_->take_changed_schema();  // leave_stream() asks only about the stream's own changes.
   concurrent_.reset();
   if (work.is_concurrent)
     concurrent_.emplace(
@@ -79,9 +64,7 @@ Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room
                                          .rows_affected = state.counters.rows_affected});
   // The transaction takes its lock at its first write, so this works after PRAGMA query_only too.
   if (work.repeat && work.repeat->begins) TRY(connection_->run(HostSql::begin_read));
-  if (keeps_pragmas) return {};
-  const TrustScope trust(connection_->authorizer(), Trust::alone);
-  return apply_pragmas(*connection_, state);
+  return {};
 }
 
 Result<std::optional<CommandResult>> WriteSession::find_stream_key(const std::string& command,
@@ -220,17 +203,22 @@ Result<bool> WriteSession::has_private_objects() {
 
 Status WriteSession::leave_stream(CounterState counters) {
   keys_->begin();
-  if (connection_->authorizer().changed_connection()) return connect(counters);
+  if (needs_new_connection()) return connect(counters);
   set_counters(connection_->handle(), counters);
-  return {};
+  // SQLite may have to load a changed schema again, which the stream's settings could prevent.
+  const bool keeps_settings = !runner_->take_changed_schema() && can_keep_settings_ &&
+                              connection_->authorizer().changed_settings().empty();
+  return keeps_settings ? Status() : connection_->settings().use({});
 }
 
 // Without its exclusive lock, SQLite reads the size of the file and the schema cookie again.
-Status WriteSession::set_aside() {
+Status WriteSession::set_aside(bool is_undone) {
   keys_->begin();
   runner_->forget_schema();
   TRY(connection_->exec("PRAGMA main.locking_mode=NORMAL"));
   TRY(connection_->exec(kTouchDatabase));
+  // Another schema change could get the cookie of one that is undone.
+  if (is_undone) TRY(connection_->exec("PRAGMA writable_schema=RESET"));
   // The change counter cannot be trusted to show that the cached pages are outdated.
   sqlite3_file_control(connection_->handle(), "main", SQLITE_FCNTL_RESET_CACHE, nullptr);
   sqlite3_db_release_memory(connection_->handle());

@@ -14,8 +14,6 @@
 #include "sql/limits/memory.h"
 #include "sql/pragmas.h"
 #include "sql/sandbox/bounded.h"
-#include "sql/sandbox/bounded_text.h"
-#include "sql/sandbox/pragma_policy.h"
 #include "sql/sandbox/schema_nesting.h"
 
 namespace lockstep::sql {
@@ -173,6 +171,7 @@ Connection::Connection(DatabaseFiles& files, const DatabaseOptions& options, Rol
 }
 
 Connection::~Connection() {
+  schema_pin_.close();
   for (sqlite3_stmt* statement : host_statements_) sqlite3_finalize(statement);
   CHECK(close_connection(db_) == SQLITE_OK);  // nobody holds a statement any more
 }
@@ -259,7 +258,7 @@ Status Connection::configure(const DatabaseOptions& options) {
     if (code != SQLITE_OK) return std::unexpected(failure());
   }
   meter_.leave_out(main_cache_of(db_), &cache_loan_);
-  return {};
+  return settings_.read_defaults();
 }
 
 void Connection::enter(const wire::Command& command, std::int64_t earlier_changes) {
@@ -325,21 +324,11 @@ Status Connection::use_foreign_keys(bool on) {
   return {};
 }
 
-Status Connection::restore_pragmas() {
-  TRY(exec(pragmas_to_restore(foreign_keys_).c_str()));
-  // Even turning this off makes LIKE nondeterministic, which only the internal shim can undo.
-  TRY_ASSIGN(const std::string ignores_case, value_of("SELECT 'a' LIKE 'A'"));
-  if (ignores_case != "1") TRY(exec("PRAGMA case_sensitive_like=0"));
-  replace_like_again(db_);
-  TRY(restore_extension_like(db_, authorizer_.get()));
-  authorizer_->connection_restored();
-  return {};
-}
-
 // The executor changes the schema version when it writes to a table of an extension.
 bool Connection::has_outdated_extensions() {
   if (!extensions_use_database()) return false;
-  return authorizer_->changed_connection() || value_of("PRAGMA schema_version") != schema_version_;
+  return authorizer_->changed_connection() || !settings_.are_default() ||
+         value_of("PRAGMA schema_version") != schema_version_;
 }
 
 Status Connection::check_rolled_back() {

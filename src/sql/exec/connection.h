@@ -10,6 +10,8 @@
 
 #include "base/result.h"
 #include "sql/database.h"
+#include "sql/exec/connection_settings.h"
+#include "sql/exec/schema_pin.h"
 #include "sql/limits/cache_loan.h"
 #include "sql/limits/meter.h"
 #include "sql/sandbox/authorizer.h"
@@ -70,6 +72,12 @@ class Connection {
   [[nodiscard]] Authorizer& authorizer() { return *authorizer_; }
   [[nodiscard]] StepBudget& budget() { return budget_; }
   [[nodiscard]] Meter& meter() { return meter_; }
+  [[nodiscard]] ConnectionSettings& settings() { return settings_; }
+  [[nodiscard]] SchemaPin& schema_pin() { return schema_pin_; }  // Only a reader uses it.
+  // It grows when the schema of a reader or the settings change, which outdates cached statements.
+  [[nodiscard]] std::uint64_t generation() const {
+    return schema_pin_.changes() + settings_.changes();
+  }
   [[nodiscard]] Vfs& vfs() { return vfs_; }
   [[nodiscard]] DatabaseFiles& files() { return files_; }
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(db_) == 0; }
@@ -111,8 +119,6 @@ class Connection {
   Result<std::string> value_of(const char* sql);
   // What the cluster has settled on, from the next statement on. Not inside a transaction.
   Status use_foreign_keys(bool on);
-  // Undoes the PRAGMAs that last for a request. Not inside a transaction.
-  Status restore_pragmas();
   // Whether a reader must be replaced, because an extension may now set itself up differently.
   [[nodiscard]] bool has_outdated_extensions();
   // Fails if SQLite could not finish a rollback. Precondition: an executor in no transaction.
@@ -152,6 +158,8 @@ class Connection {
   const std::shared_ptr<MemoryBudget> memory_;
   CacheLoan cache_loan_;
   Meter meter_;
+  ConnectionSettings settings_{*this};
+  SchemaPin schema_pin_{*this};
   std::string schema_version_;        // What a reader's extensions saw, if they use the database.
   std::uint64_t refused_before_ = 0;  // refused_allocations() at enter()
   sqlite3_stmt* host_statements_[static_cast<unsigned>(HostSql::count_)] = {};

@@ -206,6 +206,10 @@ Status restore_extension_like(sqlite3* db, Authorizer* authorizer) {
   return {};
 }
 
+bool extensions_replace_like() {
+  return std::ranges::any_of(registry().all, &Registered::replaces_like);
+}
+
 int close_connection(sqlite3* db) {
   return registry().all.empty() ? sqlite3_close(db) : finalize_and_close(db);
 }

@@ -67,6 +67,7 @@ RequestRunner::~RequestRunner() {}
 void RequestRunner::forget_schema() {
   cache_.clear();
   schema_facts_.reset();
+  changed_schema_ = true;
   if (connection_.in_transaction()) has_uncommitted_schema_ = true;
   if (observer_ != nullptr) observer_->forget_schema();
 }

@@ -93,6 +93,8 @@ class RequestRunner {
   // The transaction may have been rolled back. Prepared statements are kept unless it could have
   // changed the schema.
   void forget_undone_schema();
+  // Whether the schema may have changed since the last call.
+  bool take_changed_schema() { return std::exchange(changed_schema_, false); }
 
  private:
   struct SchemaFacts {
@@ -123,6 +125,7 @@ class RequestRunner {
   StatementCache cache_;
   std::optional<SchemaFacts> schema_facts_;  // nullopt: not known.
   bool rolled_back_ = false;
+  bool changed_schema_ = false;
   bool has_uncommitted_schema_ = false;  // The open transaction may have changed the schema.
   const GeneratedKeys* reserved_keys_ = nullptr;
   TableVersions* versions_ = nullptr;

@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/instruments.h"
 #include "sql/limits/running_sql.h"
+#include "sql/sandbox/pragma_policy.h"
 #include "sql/statistics/samples.h"
 #include "sql/util/nesting.h"
 #include "sql/util/sql_text.h"
@@ -46,6 +47,10 @@ void StatementCache::clear() {
   slots_.clear();
   order_.clear();
   in_use_.clear();
+}
+
+void StatementCache::enter_generation(std::uint64_t generation) {
+  if (std::exchange(generation_, generation) != generation) clear();
 }
 
 StatementCache::Prepared StatementCache::take(std::string_view sql) {
@@ -197,14 +202,25 @@ int Preparer::next(Statement& out) {
   out.release();
   out.word_ = first_word(rest_);
   // Cached statements were prepared without this request's settings.
-  if (connection_.authorizer().changed_connection()) cache_ = nullptr;
+  if (connection_.authorizer().changed_connection() ||
+      !connection_.authorizer().changed_settings().empty())
+    cache_ = nullptr;
   out.cache_ = cache_;
   out.cached_as_ = {};
   out.authorizer_ = &connection_.authorizer();
   connection_.authorizer().begin_statement(out.word_);
   connection_.meter().begin_statement();
   if (is_cut_ && is_blank(rest_)) return connection_.authorizer().refuse_too_deep();
+  if (connection_.role() == Role::reader) {
+    SchemaPin& pin = connection_.schema_pin();
+    if (!is_row_word(out.word_) && is_like_pragma(rest_)) {
+      pin.release();
+    } else if (const int pinned = pin.take(); pinned != SQLITE_OK) {
+      return pinned;
+    }
+  }
   if (cache_ != nullptr) {
+    cache_->enter_generation(connection_.generation());
     out.prepared_ = cache_->take(rest_);
     if (out.prepared_.statement != nullptr) {
       out.cached_as_ = std::exchange(rest_, {});
@@ -233,8 +249,8 @@ int Preparer::next(Statement& out) {
   rest_.remove_prefix(static_cast<std::size_t>(tail - rest_.data()));
   if (text_.empty() && !at_end()) rest_ = text_ = rest_;
   // A cached statement is not authorized again. PRAGMAs act when they are prepared, and whether
-  // COMMIT is allowed depends on the request. SQLite does not prepare an EXPLAIN again after
-  // another connection has changed the schema. A text of several statements is rare enough.
+  // COMMIT is allowed depends on the request. An EXPLAIN and a text of several statements are rare
+  // enough.
   const bool is_row_statement = is_row_word(out.word_);
   if (is_row_statement && at_end() && whole.size() <= kCachedTextMax()) out.cached_as_ = whole;
   if (samples != nullptr && out.get() != nullptr) {
@@ -253,6 +269,8 @@ std::string error_text(Connection& connection, int code) {
   if (!refusal.empty()) return refusal;
   if (connection.meter().ran_out_of_stack()) return kNestedTooDeeply;
   if (code == SQLITE_TOOBIG) return sqlite3_errstr(code);
+  if (sqlite3_errcode(connection.handle()) == SQLITE_OK && !connection.schema_pin().error().empty())
+    return connection.schema_pin().error();
   return sqlite3_errmsg(connection.handle());
 }
 

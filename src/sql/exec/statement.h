@@ -42,6 +42,8 @@ class StatementCache {
   // Gives it back, reset and unbound.
   void put(std::string_view sql, Prepared prepared);
   void clear();
+  // Drops the statements if they are of another Connection::generation().
+  void enter_generation(std::uint64_t generation);
 
  private:
   using Order = std::list<const std::string*>;  // texts, the keys of slots_
@@ -54,6 +56,7 @@ class StatementCache {
   std::map<std::string, Slot, std::less<>> slots_;
   Order order_;   // newest first
   Order in_use_;  // in no order
+  std::uint64_t generation_ = 0;
 };
 
 // One prepared statement. Destroyed: reset and given back to the cache it may live in, or gone.
@@ -103,7 +106,8 @@ class Preparer {
   // Nothing but white space and comments is left.
   [[nodiscard]] bool at_end() const;
   // Prepares the next statement, which is counted, also when it comes from the cache. Not
-  // SQLITE_OK: its code; then error_text() says why.
+  // SQLITE_OK: its code; then error_text() says why. On a reader it takes the connection's
+  // SchemaPin, which the caller releases.
   // Precondition: !at_end().
   int next(Statement& out);
 

@@ -38,6 +38,13 @@ std::string_view altered_table(int code, std::string_view first, std::string_vie
   return is_second ? second : ""sv;
 }
 
+bool has_active_statement(sqlite3* db) {
+  sqlite3_stmt* statement = sqlite3_next_stmt(db, nullptr);
+  while (statement != nullptr && sqlite3_stmt_busy(statement) == 0)
+    statement = sqlite3_next_stmt(db, statement);
+  return statement != nullptr;
+}
+
 }  // namespace
 
 Authorizer::Authorizer(sqlite3* db) : db_(db) {
@@ -231,7 +238,7 @@ int Authorizer::decide_pragma(const Action& action) {
       setting_ = name;
       setting_value_ = action.second;
     }
-    pragma_ = std::move(name);
+    pragma_ = name;
   }
   switch (rule) {
     case PragmaRule::run:
@@ -241,10 +248,15 @@ int Authorizer::decide_pragma(const Action& action) {
     case PragmaRule::optimize:
       return allow_statistics();
     case PragmaRule::for_request:
-      changed_connection_ = true;
+      // SQLite would fail to replace LIKE, and then change the flags of the LIKE that all
+      // connections share.
+      if (name == "case_sensitive_like" && has_active_statement(db_)) return SQLITE_IGNORE;
+      note_setting(name);
       return SQLITE_OK;
     case PragmaRule::for_write_request:
-      return trust_ == Trust::reader ? SQLITE_IGNORE : allow_for_request();
+      if (trust_ == Trust::reader) return SQLITE_IGNORE;
+      note_setting(name);
+      return SQLITE_OK;
     default:
       return SQLITE_IGNORE;
   }

@@ -43,12 +43,19 @@ class Authorizer {
   [[nodiscard]] Trust trust() const { return trust_; }
   // Before each prepare: the statement's first word in lower case.
   void begin_statement(std::string first_word);
-  // Whether a client has prepared a statement that leaves state in the connection, such as a TEMP
-  // table or a setting (for a reader, only a setting); and one that changes the query planner's
-  // statistics.
+  // Whether a client has prepared a statement that leaves other state than a setting in the
+  // connection, such as a TEMP table; and one that changes the query planner's statistics.
   [[nodiscard]] bool changed_connection() const { return changed_connection_; }
   bool take_changed_statistics() { return std::exchange(changed_statistics_, false); }
-  void connection_restored() { changed_connection_ = false; }
+  void connection_restored() {
+    changed_connection_ = false;
+    settings_restored();
+  }
+  // The PRAGMAs that clients have set, in lower case (sql/exec/connection_settings.h).
+  using Names = std::set<std::string, std::less<>>;
+  [[nodiscard]] const Names& changed_settings() const { return changed_settings_; }
+  void note_setting(const std::string& name) { changed_settings_.insert(name); }
+  void settings_restored() { changed_settings_.clear(); }
   // The name of the PRAGMA, in lower case, if the statement is one; otherwise "".
   [[nodiscard]] const std::string& pragma() const { return pragma_; }
   // The same, but only if the PRAGMA changes a setting of the connection.
@@ -108,6 +115,7 @@ class Authorizer {
   bool vacuuming_ = false;
   bool changed_connection_ = false;
   bool changed_statistics_ = false;
+  Names changed_settings_;
   std::string first_word_;
   std::string pragma_;
   std::string setting_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "sql/util/tokens.h"
+
 namespace lockstep::sql {
 namespace {
 
@@ -88,12 +90,27 @@ PragmaRule rule_of_pragma(std::string_view name, bool has_value) {
   return PragmaRule::ignore;
 }
 
-std::string pragmas_to_restore(bool foreign_keys) {
-  std::string sql = foreign_keys ? "PRAGMA foreign_keys=1" : "PRAGMA foreign_keys=0";
-  for (const RequestFlag& flag : kRequestFlags)
-    if (flag.name != "case_sensitive_like")
-      sql.append(";PRAGMA ").append(flag.name).append(flag.is_on ? "=1" : "=0");
-  return sql;
+std::vector<std::string_view> request_flags() {
+  std::vector<std::string_view> names(kRequestFlags.size());
+  std::ranges::transform(kRequestFlags, names.begin(), &RequestFlag::name);
+  return names;
+}
+
+bool is_on_by_default(std::string_view name) {
+  return std::ranges::any_of(
+      kRequestFlags, [name](const RequestFlag& flag) { return flag.name == name && flag.is_on; });
+}
+
+bool is_like_pragma(std::string_view sql) {
+  Tokens tokens(sql);
+  std::string_view token = tokens.next();
+  while (token == ";") token = tokens.next();
+  for (const std::string_view word : {"explain"sv, "query"sv, "plan"sv})
+    if (is_named(token, word)) token = tokens.next();
+  if (!is_named(token, "pragma")) return false;
+  token = tokens.next();
+  if (tokens.next() == ".") token = tokens.next();
+  return is_named(token, "case_sensitive_like");
 }
 
 }  // namespace lockstep::sql

@@ -5,8 +5,8 @@
 
 #include <array>
 #include <cstdint>
-#include <string>
 #include <string_view>
+#include <vector>
 
 namespace lockstep::sql {
 
@@ -30,7 +30,13 @@ inline constexpr auto kPragmasThatReport = std::to_array<std::string_view>(
 // `name` is in lower case. An unknown name is ignored, even if a later SQLite gives it a meaning.
 [[nodiscard]] PragmaRule rule_of_pragma(std::string_view name, bool has_value);
 
-// SQL that restores every `for_request` setting but case_sensitive_like. Run it in no transaction.
-[[nodiscard]] std::string pragmas_to_restore(bool foreign_keys);
+// The names of the `for_request` settings, except foreign_keys.
+[[nodiscard]] std::vector<std::string_view> request_flags();
+// Whether the setting is on in a new connection. Any other is 0 there.
+[[nodiscard]] bool is_on_by_default(std::string_view name);
+
+// Whether the first statement of `sql` is PRAGMA case_sensitive_like, or its EXPLAIN. SQLite can
+// carry that out only while no other statement is active.
+[[nodiscard]] bool is_like_pragma(std::string_view sql);
 
 }  // namespace lockstep::sql

@@ -1,9 +1,7 @@
 #include "sql/stream/batched_statement.h"
 
-#include <algorithm>
-#include <array>
-#include <ranges>
-
+#include "sql/exec/connection_settings.h"
+#include "sql/stream/pragma_results.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
@@ -12,15 +10,14 @@ bool can_be_batched(std::string_view sql, const StreamState& state) {
   return !state.has_connection && is_row_word(first_word(sql)) && can_keep_pragmas(state);
 }
 
-// Setting a PRAGMA makes SQLite prepare every statement again. These can stay set after a job: they
-// do not affect the node's own statements or the loading of the schema, and they can be undone.
+// Setting a PRAGMA drops every cached statement, so most stay set after a job. The node's own
+// statements must therefore not depend on an unspecified order of rows, and must accept the row of
+// count_changes. trusted_schema and case_sensitive_like affect the loading of the schema, so the
+// session undoes them whenever SQLite may have dropped it.
 bool can_keep_pragmas(const StreamState& state) {
-  static constexpr auto kNames = std::to_array<std::string_view>(
-      {"automatic_index", "full_column_names", "ignore_check_constraints", "legacy_alter_table",
-       "recursive_triggers", "short_column_names"});
-  return std::ranges::all_of(std::views::keys(state.pragmas), [](const std::string& pragma) {
-    return std::ranges::find(kNames, pragma) != kNames.end();
-  });
+  return state.pragmas.empty() ||
+         (!is_query_only(state) && !defers_foreign_keys(state) &&
+          (!state.pragmas.contains(kCaseSensitiveLike) || can_restore_like()));
 }
 
 }  // namespace lockstep::sql

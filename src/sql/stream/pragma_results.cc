@@ -69,6 +69,12 @@ bool is_query_only(const StreamState& state) {
   return found != state.pragmas.end() && is_switched_on(found->second);
 }
 
+bool defers_foreign_keys(const StreamState& state) {
+  if (state.pragmas.empty()) return false;
+  const auto found = state.pragmas.find(kDeferForeignKeys);
+  return found != state.pragmas.end() && is_switched_on(found->second);
+}
+
 std::optional<std::uint32_t> analysis_limit_of(std::string_view value) {
   constexpr std::uint32_t kMask = 0x7fff'ffff;
   const int base = take_base(value);

@@ -22,6 +22,9 @@ std::string substitute_for_pragma(Connection& connection, std::string_view sql,
 // Whether the stream has switched PRAGMA query_only on.
 bool is_query_only(const StreamState& state);
 
+// Whether the stream has switched PRAGMA defer_foreign_keys on.
+bool defers_foreign_keys(const StreamState& state);
+
 // The limit that `PRAGMA analysis_limit=value` sets, or nothing if SQLite ignores this value.
 std::optional<std::uint32_t> analysis_limit_of(std::string_view value);
 

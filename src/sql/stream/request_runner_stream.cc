@@ -50,7 +50,8 @@ Repeatable repeatability_of(const Statement& statement, const KeyChooser& choose
 
 // Transaction control keeps the prepared statements, so that a stream's next transaction has them.
 void RequestRunner::update_schema_after(std::string_view word, bool has_failed) {
-  if (is_row_word(word)) {
+  // PRAGMA optimize may create the table of statistics.
+  if (is_row_word(word) || (word == "pragma" && connection_.authorizer().pragma() != "optimize")) {
     if (has_failed && has_uncommitted_schema_ && !connection_.in_transaction())
       forget_undone_schema();
   } else if (is_transaction_word(word)) {
@@ -141,6 +142,7 @@ Result<StatementOutcome> RequestRunner::run_single(const wire::Command& command,
   }
   const bool changes_rows = writes && is_row_word(statement.word());
   TRY_ASSIGN(outcome.result, run_statement(command, std::move(statement)));
+  single.note_end_of_deferral(state);
   if (!failed(outcome.result)) single.note_setting(state);
   if (std::holds_alternative<Counters>(outcome.result.outcome)) outcome.result.outcome = {};
   state.total_changes = connection_.total_changes();

@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "sql/sandbox/pragma_policy.h"
 #include "sql/stream/pragma_results.h"
-#include "sql/util/schema_text.h"
 
 namespace lockstep::sql {
 namespace {
@@ -52,7 +52,23 @@ int SingleStatement::prepare() {
   return code;
 }
 
+// A reader has no use for defer_foreign_keys, except to learn whether its statement ends it.
+int SingleStatement::resume_deferral(const StreamState& state) {
+  if (!defers_foreign_keys(state)) return SQLITE_OK;
+  if (connection_.role() == Role::reader) {
+    if (connection_.in_transaction()) return SQLITE_OK;
+    // Loading the schema would end it too. prepare() reports a failure.
+    if (connection_.schema_pin().take() != SQLITE_OK) return SQLITE_OK;
+  } else if (connection_.in_transaction() &&
+             connection_.authorizer().changed_settings().contains(kDeferForeignKeys)) {
+    return SQLITE_OK;
+  }
+  if (connection_.settings().defer_foreign_keys()) return SQLITE_OK;
+  return sqlite3_extended_errcode(connection_.handle());
+}
+
 int SingleStatement::prepare_for(const StreamState& state) {
+  if (const int resumed = resume_deferral(state); resumed != SQLITE_OK) return resumed;
   const int code = prepare();
   if (code != SQLITE_OK || statement_.get() == nullptr || !preparer_.at_end()) return code;
   setting_ = connection_.authorizer().setting();
@@ -116,7 +132,13 @@ std::optional<std::string> SingleStatement::bind() {
 void SingleStatement::note_setting(StreamState& state) {
   if (setting_.empty()) return;
   if (setting_ != "foreign_keys") {
-    state.pragmas.insert_or_assign(setting_, setting_value_);
+    // A reader ignores the settings that only affect writes, so it has only the client's text.
+    const bool has_acted = connection_.role() != Role::reader ||
+                           rule_of_pragma(setting_, true) == PragmaRule::for_request;
+    state.pragmas.insert_or_assign(
+        setting_, has_acted ? connection_.settings().read(setting_).value_or(setting_value_)
+                            : setting_value_);
+    if (!defers_foreign_keys(state)) state.pragmas.erase(kDeferForeignKeys);
   } else if (!connection_.in_transaction()) {  // SQLite ignores it inside a transaction.
     int is_on = 0;
     CHECK(sqlite3_db_config(connection_.handle(), SQLITE_DBCONFIG_ENABLE_FKEY, -1, &is_on) ==
@@ -125,16 +147,9 @@ void SingleStatement::note_setting(StreamState& state) {
   }
 }
 
-// These settings belong to the whole connection. The client's own text might name a database that
-// is not attached any more.
-Status apply_pragmas(Connection& connection, const StreamState& state) {
-  for (const auto& [name, value] : state.pragmas) {
-    const std::string sql = "PRAGMA " + name + "=" + name_in_quotes(value);
-    connection.authorizer().begin_statement("pragma");
-    if (sqlite3_exec(connection.handle(), sql.c_str(), nullptr, nullptr, nullptr) != SQLITE_OK)
-      return std::unexpected(connection.failure());
-  }
-  return {};
+void SingleStatement::note_end_of_deferral(StreamState& state) {
+  if (connection_.in_transaction() || !state.pragmas.contains(kDeferForeignKeys)) return;
+  if (connection_.settings().read(kDeferForeignKeys) == "0") state.pragmas.erase(kDeferForeignKeys);
 }
 
 std::uint64_t digest_of(const StatementResult& result) {

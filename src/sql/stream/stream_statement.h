@@ -21,7 +21,8 @@ class SingleStatement {
   // Returns SQLite's code. A text without a statement succeeds, and statement() is then null.
   int prepare();
   // The same, for a statement that will be run or described. A PRAGMA may be replaced by one with
-  // the stream's results (sql/stream/pragma_results.h).
+  // the stream's results (sql/stream/pragma_results.h). Precondition: the connection uses the
+  // stream's settings.
   int prepare_for(const StreamState& state);
   [[nodiscard]] Statement& statement() { return statement_; }
   // The rest needs a successful prepare_for(). This returns the result if the statement is not to
@@ -29,8 +30,12 @@ class SingleStatement {
   std::optional<StatementOutcome> bind_or_describe(bool only_describes);
   // After the statement has succeeded, records it in `state` if it is a PRAGMA that sets something.
   void note_setting(StreamState& state);
+  // After the statement has run, successfully or not, removes defer_foreign_keys from `state` if
+  // SQLite has switched it off.
+  void note_end_of_deferral(StreamState& state);
 
  private:
+  int resume_deferral(const StreamState& state);
   std::optional<std::string> bind();
 
   Connection& connection_;
@@ -40,9 +45,6 @@ class SingleStatement {
   std::string setting_;  // The name of the PRAGMA, if the statement sets one.
   std::string setting_value_;
 };
-
-// Repeats the stream's PRAGMAs, with the trust that is in force. `foreign_keys` is not among them.
-Status apply_pragmas(Connection& connection, const StreamState& state);
 
 // Equal for statements that have returned the same rows, or the same error.
 std::uint64_t digest_of(const StatementResult& result);

@@ -54,7 +54,7 @@ std::string best_match_after(const std::string& command) {
            "CREATE VIRTUAL TABLE f USING fts5(a, b, content=t)", fill,
            "INSERT INTO f(f, rank) VALUES('rank', 'bm25(10, 1)')"});
   EXPECT_EQ(rig.query({best}), "rowid [integer] 1");
-  rig.run({"PRAGMA recursive_triggers=1"});  // The next write gets a new connection.
+  rig.run({"CREATE TEMP TABLE k(x)"});  // The next write gets a new connection.
   rig.run({"INSERT INTO f(f) VALUES('" + command + "')"});
   if (command == "delete-all") rig.run({fill});
   rig.run({"INSERT INTO f(f, rank) VALUES('rank', 'bm25(1, 10)')"});

@@ -1,0 +1,114 @@
+// The executor switches between the PRAGMAs of its clients on one connection, and none of them
+// reaches another client's statements.
+#include <gtest/gtest.h>
+#include <sqlite3.h>
+
+#include "sql/exec/connection.h"
+#include "sql/extensions.h"
+#include "tests/sql/stream/stream_rig.h"
+
+namespace lockstep::sql {
+namespace THIS_FILE {
+
+int opened_connections = 0;
+
+int count_connection(sqlite3* /*db*/, char** /*error*/, const sqlite3_api_routines* /*api*/) {
+  ++opened_connections;
+  return SQLITE_OK;
+}
+
+int distrust_schema(sqlite3* db, char** /*error*/, const sqlite3_api_routines* /*api*/) {
+  return sqlite3_db_config(db, SQLITE_DBCONFIG_TRUSTED_SCHEMA, 0, nullptr);
+}
+
+class ClientSettings : public testing::Test {
+ protected:
+  void SetUp() override {
+    initialise_sqlite();
+    sqlite3_auto_extension(reinterpret_cast<void (*)()>(&count_connection));
+  }
+  void TearDown() override {
+    sqlite3_cancel_auto_extension(reinterpret_cast<void (*)()>(&count_connection));
+    EXPECT_TRUE(register_extensions({}, ""));
+  }
+  // Runs an autocommit statement of the stream that has `state_`.
+  std::string run(StreamRig& rig, const std::string& sql) {
+    StreamWork work = rig.job({.start = state_}, {sql});
+    work.expects_transaction = false;
+    const StreamProgress progress = rig.run(work);
+    state_ = progress.state;
+    return show(progress);
+  }
+
+  StreamState state_;
+};
+
+TEST_F(ClientSettings, none_costs_the_connection_or_outlasts_its_client) {
+  StreamRig rig({"CREATE TABLE t(a)"}, true);
+  const std::vector<Text> all{
+      "SELECT *, 'a' LIKE 'A' FROM pragma_analysis_limit, pragma_automatic_index, "
+      "pragma_count_changes, pragma_foreign_keys, pragma_full_column_names, "
+      "pragma_ignore_check_constraints, pragma_legacy_alter_table, pragma_query_only, "
+      "pragma_recursive_triggers, pragma_reverse_unordered_selects, pragma_short_column_names, "
+      "pragma_trusted_schema"};
+  const std::string usual = rig.write(all);
+  ASSERT_FALSE(usual.contains('!')) << usual;
+  for (const std::string setting :
+       {"analysis_limit=400", "automatic_index=0", "case_sensitive_like=1", "count_changes=1",
+        "foreign_keys=0", "full_column_names=1", "ignore_check_constraints=1",
+        "legacy_alter_table=1", "query_only=1", "recursive_triggers=1",
+        "reverse_unordered_selects=1", "short_column_names=0", "trusted_schema=0"}) {
+    const int before = opened_connections;
+    state_ = {};
+    run(rig, "PRAGMA " + setting);
+    EXPECT_EQ(rig.write(all), usual) << setting;
+    const std::string own = run(rig, all.front().sql);
+    EXPECT_NE(own, usual) << setting;
+    EXPECT_EQ(rig.write(all), usual) << setting;
+    EXPECT_EQ(run(rig, all.front().sql), own) << setting;
+    rig.write({"SELECT 1; PRAGMA " + setting, "INSERT INTO t VALUES(1)"});
+    EXPECT_EQ(rig.write(all), usual) << setting;
+    if (can_restore_like()) {
+      EXPECT_EQ(opened_connections, before) << setting;
+    }
+  }
+  EXPECT_FALSE(rig.write({"CREATE INDEX matches ON t(a LIKE 'x')"}).contains('!'));
+}
+
+TEST_F(ClientSettings, a_stream_carries_the_value_that_sqlite_reports) {
+  StreamRig rig({"CREATE TABLE t(a)"});
+  for (const char* setting : {"recursive_triggers='Yes'", "automatic_index=junk",
+                              "analysis_limit=0x10", "case_sensitive_like=true"})
+    run(rig, std::string("PRAGMA ") + setting);
+  EXPECT_EQ(state_.pragmas, (PragmaValues{{"analysis_limit", "16"},
+                                          {"automatic_index", "0"},
+                                          {"case_sensitive_like", "1"},
+                                          {"recursive_triggers", "1"}}));
+}
+
+TEST_F(ClientSettings, deferred_foreign_keys_end_with_the_next_statement_that_uses_the_database) {
+  StreamRig rig({"CREATE TABLE p(id INTEGER PRIMARY KEY)",
+                 "CREATE TABLE c(p REFERENCES p ON DELETE RESTRICT)", "INSERT INTO p VALUES(1)",
+                 "INSERT INTO c VALUES(1)"});
+  const std::string replace = "REPLACE INTO p VALUES(1)";
+  const std::string refused = "!FOREIGN KEY constraint failed";
+  run(rig, "PRAGMA defer_foreign_keys=ON");
+  run(rig, "SELECT 1");
+  EXPECT_EQ(rig.write({replace}), refused);
+  EXPECT_EQ(run(rig, replace), "{}");
+  EXPECT_TRUE(state_.pragmas.empty());
+  EXPECT_EQ(run(rig, replace), refused);
+}
+
+TEST_F(ClientSettings, the_default_is_what_an_extension_has_set) {
+  ASSERT_TRUE(register_extensions({{.name = "distrust", .init = &distrust_schema}}, ""));
+  StreamRig rig({"CREATE TABLE t(a)"});
+  const std::string get = "PRAGMA trusted_schema";
+  EXPECT_EQ(rig.write({get + "=1", get}), "{}; trusted_schema [] 1");
+  EXPECT_EQ(rig.write({get}), "trusted_schema [] 0");
+  EXPECT_EQ(rig.rig.query({get + "=1", get}), "{}; trusted_schema [] 1");
+  EXPECT_EQ(rig.rig.query({get}), "trusted_schema [] 0");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sql
