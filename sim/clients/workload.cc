@@ -9,7 +9,6 @@
 #include "sim/clients/queued.h"
 #include "sim/clients/transactions.h"
 #include "sim/machine/util/excluded.h"
-#include "sql/sandbox/authorizer.h"
 
 namespace lockstep::sim {
 namespace {
@@ -285,13 +284,6 @@ std::optional<std::string> add_to_record(const Observed& seen, Record& record) {
     return std::nullopt;
   }
   const bool has_error = outcome == check::Outcome::ok && !answer.results.front().error.empty();
-  // What changes nothing when it is classified, for its index is there already, is run as a read;
-  // by then the index may be gone. It did nothing.
-  if (has_error && task.act == Act::evolve && answer.results.front().error == sql::kChangeInRead &&
-      excluded("writes classified as reads")) {
-    ++record.counts[static_cast<std::size_t>(task.act)].failed;
-    return std::nullopt;
-  }
   if (has_error) {
     const bool early = is_read(task.act) && task.level <= check::Level::weak &&
                        is_before_setup(answer.results.front());

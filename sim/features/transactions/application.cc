@@ -182,7 +182,7 @@ void Application::advance() {
 
 void Application::send_statements() {
   if (stream_ == nullptr) stream_ = &shared_.new_stream();
-  // Outside a transaction this PRAGMA lasts for one statement in SQLite, but not in a stream.
+  // Outside a transaction, the oracle's own queries would end this PRAGMA in plain SQLite.
   if (job_.drafts.front().sql.contains("defer_foreign_keys") && !stream_->is_open()) {
     job_.drafts.pop_front();
     return advance();

@@ -397,11 +397,22 @@ Call Driver::single(const Draft& draft) {
 Driver::Request Driver::next_request(Job& job, StoredTexts stored, bool in_transaction) {
   Request request{.call = {.endpoint = profile_.endpoint}, .stored = std::move(stored)};
   std::vector<Operation>& operations = request.call.operations;
-  const bool describes = job.form == Job::Form::interactive && !has_described_ &&
-                         can_describe(job.drafts.front()) && often(profile_.describes);
+  // A client describes hr_extra before and after it changes that table. A description is not
+  // repeated when its transaction begins to write, so this happens only outside a transaction.
+  const bool changes_extra = std::ranges::any_of(job.drafts, [](const Draft& draft) {
+    return draft.role == Role::write && draft.sql.contains("hr_extra");
+  });
+  const bool describes_extra = !in_transaction && (changes_extra || has_changed_extra_);
+  const bool describes =
+      job.form == Job::Form::interactive && !has_described_ &&
+      (describes_extra || (can_describe(job.drafts.front()) && often(profile_.describes)));
   has_described_ = describes;
   if (describes) {
-    operations.push_back({.kind = Kind::describe, .steps = {step_of(job.drafts.front(), false)}});
+    if (describes_extra) has_changed_extra_ = changes_extra;
+    Step step = step_of(job.drafts.front(), false);
+    // No client runs this text, so a reader's cached statement changes only if the reader drops it.
+    if (describes_extra) step.statement = {.sql = "SELECT * FROM hr_extra"};
+    operations.push_back({.kind = Kind::describe, .steps = {std::move(step)}});
   } else if (const Drafts drafts = take_drafts(job); job.form == Job::Form::sequence) {
     operations.push_back(sequence_of(drafts));
   } else {

@@ -91,7 +91,8 @@ class Driver {
   const Profile& profile_;
   SqlGenerator& generator_;
   Rng& rng_;
-  bool has_described_ = false;  // The job's next statement.
+  bool has_described_ = false;      // The job's next statement.
+  bool has_changed_extra_ = false;  // Since its last description.
 };
 
 }  // namespace lockstep::sim::hrana
