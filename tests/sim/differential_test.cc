@@ -127,9 +127,9 @@ TEST(Differential, a_rollback_undoes_schema_changes_from_before_a_change_of_inde
   }
 }
 
-// The PRAGMA gives only the node a new connection. ANALYZE also makes plain SQLite reconnect to f.
+// ATTACH gives only the node a new connection. ANALYZE also makes plain SQLite reconnect to f.
 TEST(Differential, a_rebuilt_full_text_index_does_not_depend_on_the_age_of_the_connection) {
-  for (const char* between : {R"(["PRAGMA recursive_triggers=0"])", R"(["ANALYZE"])"}) {
+  for (const char* between : {R"(["ATTACH ':memory:' AS side"])", R"(["ANALYZE"])"}) {
     Both both(false);
     both.ask("execute", R"j(["CREATE VIRTUAL TABLE f USING fts5(w)",
                              "INSERT INTO f(f, rank) VALUES('automerge', 4)"])j");
