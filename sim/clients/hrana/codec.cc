@@ -417,11 +417,10 @@ void damage_body(api::Request& request, std::uint64_t choice) {
   Condition deep{.kind = Condition::Kind::is_autocommit};
   for (int level = 0; number == kMistakes.size() && level < 64; ++level)
     deep = Condition{.kind = Condition::Kind::negation, .operands = {deep}};
+  const Operation too_deep{.kind = Operation::Kind::batch,
+                           .steps = {{.statement = {}, .condition = deep}}};
   const std::string mistake =
-      number < kMistakes.size()
-          ? kMistakes.at(number)
-          : encode_operation(
-                {.kind = Operation::Kind::batch, .steps = {{.statement = {}, .condition = deep}}});
+      number < kMistakes.size() ? kMistakes.at(number) : encode_operation(too_deep);
   request.body.insert(request.body.size() - 2, "," + mistake);
 }
 
