@@ -206,6 +206,7 @@ Result<StreamProgress> BatchExecutor::end_stream(StreamProgress progress, Stream
     return progress;
   }
   if (end != StreamEnd::commit) TRY(session_->roll_back());
+  TRY(session_->end_statements());
   const bool has_new_statistics = session_->take_changed_statistics();
   const bool is_record_undone =
       end == StreamEnd::suspend || (progress.conflict && !progress.state.has_connection);

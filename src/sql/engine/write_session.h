@@ -100,6 +100,9 @@ class WriteSession {
   bool take_changed_statistics() { return connection_->authorizer().take_changed_statistics(); }
   // Whether the connection has TEMP objects or attached databases.
   Result<bool> has_private_objects();
+  // The stream runs no more statements until it enters again. If it may have private objects, this
+  // removes its settings, under which SQLite might reject the schema that the next calls load.
+  Status end_statements();
   // Removes the stream's settings, except those that the next prepare_for() or enter_stream()
   // replaces, and restores the counters of rqlite's endpoints.
   Status leave_stream(CounterState counters);

@@ -193,6 +193,11 @@ Status WriteSession::roll_back() {
   return connection_->check_rolled_back();
 }
 
+Status WriteSession::end_statements() {
+  return connection_->authorizer().changed_connection() ? connection_->settings().use({})
+                                                        : Status();
+}
+
 Result<bool> WriteSession::has_private_objects() {
   if (!connection_->authorizer().changed_connection()) return false;
   if (sqlite3_db_name(connection_->handle(), 2) != nullptr) return true;

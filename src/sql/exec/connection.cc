@@ -347,11 +347,20 @@ Error Connection::failure() {
   const int code = sqlite3_errcode(db_) & 0xff;
   if (role_ == Role::executor && (code == SQLITE_NOMEM || refused_allocations() != refused_before_))
     return Error{Errc::busy, "server busy: not enough memory for this write; try again later"};
+  const std::string_view text = sqlite3_errmsg(db_);
+  // This is no damage, so it must not close the database.
+  if (role_ == Role::executor && text.starts_with("malformed database schema") &&
+      settings_.can_reject_schema())
+    return Error{
+        Errc::invalid,
+        "SQLite cannot load the schema after PRAGMA case_sensitive_like or trusted_schema; "
+        "use a connection without them: " +
+            std::string(text)};
   const bool corrupt = code == SQLITE_CORRUPT || code == SQLITE_NOTADB;
   const Errc kind = code == SQLITE_FULL ? Errc::no_space
                     : corrupt           ? Errc::corrupt
                                         : code_of_sql_error();
-  return Error{kind, std::string("SQLite: ") + sqlite3_errmsg(db_)};
+  return Error{kind, "SQLite: " + std::string(text)};
 }
 
 }  // namespace lockstep::sql

@@ -102,6 +102,13 @@ bool ConnectionSettings::are_default() const {
   return in_use_.empty() && connection_.authorizer().changed_settings().empty();
 }
 
+bool ConnectionSettings::can_reject_schema() const {
+  const auto is_set = [this](const std::string& name) {
+    return in_use_.contains(name) || connection_.authorizer().changed_settings().contains(name);
+  };
+  return is_set("trusted_schema") || is_set(kCaseSensitiveLike) || !can_be_restored();
+}
+
 bool ConnectionSettings::can_be_restored() const {
   const bool has_other_like =
       has_replaced_like_ ||

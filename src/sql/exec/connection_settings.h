@@ -46,6 +46,8 @@ class ConnectionSettings {
   [[nodiscard]] bool are_default() const;
   // False if use() cannot undo what has been set, so that the connection must be replaced.
   [[nodiscard]] bool can_be_restored() const;
+  // Whether a client's setting can make SQLite call a valid schema malformed when it loads it.
+  [[nodiscard]] bool can_reject_schema() const;
   // How often use() has changed something.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
 

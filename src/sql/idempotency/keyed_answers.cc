@@ -134,7 +134,11 @@ Result<int> KeyedAnswers::step(sqlite3_stmt* statement) {
 Result<std::optional<CommandResult>> KeyedAnswers::find(const wire::Command& command,
                                                         std::uint64_t digest) {
   CHECK(!command.key.empty());
-  if (has_table() && !LOCKSTEP_BUG(keys_forgotten)) {
+  const bool has_keys = has_table();
+  // If SQLite cannot load the schema, the table only seems to be missing.
+  if (!has_keys && sqlite3_errcode(connection_.handle()) == SQLITE_CORRUPT)
+    return std::unexpected(connection_.failure());
+  if (has_keys && !LOCKSTEP_BUG(keys_forgotten)) {
     TRY_ASSIGN(const std::int64_t id, look_up(command));
     sqlite3_stmt* const row = statements_[by_id];
     std::optional<CommandResult> found;

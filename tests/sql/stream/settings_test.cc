@@ -75,6 +75,42 @@ TEST_F(ClientSettings, none_costs_the_connection_or_outlasts_its_client) {
   EXPECT_FALSE(rig.write({"CREATE INDEX matches ON t(a LIKE 'x')"}).contains('!'));
 }
 
+constexpr char kIndexWithLike[] = "CREATE INDEX matches ON t(a) WHERE a LIKE 'a%'";
+
+// SQLite calls that index malformed if it loads the schema under case_sensitive_like.
+TEST_F(ClientSettings, a_stream_with_temp_objects_loads_a_changed_schema_without_them) {
+  if (!can_restore_like()) GTEST_SKIP() << "only the shim can undo case_sensitive_like";
+  StreamRig rig({"CREATE TABLE t(a)", kIndexWithLike, "INSERT INTO t VALUES('ab')"});
+  run(rig, "PRAGMA case_sensitive_like=1");
+  run(rig, "CREATE TEMP TABLE own(a)");
+  const std::string query = "SELECT count(*) AS n FROM t LEFT JOIN own WHERE t.a NOT LIKE 'A%'";
+  ASSERT_EQ(run(rig, query), "n [] 1");
+  rig.write({"CREATE TABLE other(a)"});
+  EXPECT_EQ(run(rig, query), "n [] 1");
+  run(rig, "ALTER TABLE other ADD COLUMN b");
+  EXPECT_EQ(run(rig, query), "n [] 1");
+  rig.run(rig.job({.start = state_}, {"CREATE TABLE undone(a)", "ROLLBACK"}));
+  EXPECT_EQ(run(rig, query), "n [] 1");
+}
+
+TEST_F(ClientSettings, a_schema_that_they_make_sqlite_reject_is_no_damage) {
+  StreamRig rig({"CREATE TABLE t(a)", kIndexWithLike});
+  run(rig, "PRAGMA case_sensitive_like=1");
+  const StreamProgress open =
+      rig.run(rig.job({.start = state_}, {"SAVEPOINT s", "DROP TABLE t", "ROLLBACK TO s"}));
+  ASSERT_EQ(open.writer, StreamProgress::Writer::held);
+  // The lookup of this key is the first statement that needs the schema again.
+  StreamWork commit = rig.job({.start = open.state}, {"COMMIT"});
+  commit.repeat.reset();
+  commit.key_command = command({}, {.key = "key"});
+  const auto refused =
+      rig.executor->execute_stream(commit, nullptr, rig.rig.database->status().applied.next(), {});
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Errc::invalid);
+  EXPECT_TRUE(refused.error().text.contains("case_sensitive_like")) << refused.error().text;
+  EXPECT_FALSE(rig.write({"INSERT INTO t VALUES('ab')"}).contains('!'));
+}
+
 TEST_F(ClientSettings, a_stream_carries_the_value_that_sqlite_reports) {
   StreamRig rig({"CREATE TABLE t(a)"});
   for (const char* setting : {"recursive_triggers='Yes'", "automatic_index=junk",
