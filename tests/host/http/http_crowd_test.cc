@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <boost/version.hpp>
 #include <list>
 
 #include "host/os/hardware.h"
@@ -80,6 +81,8 @@ TEST_F(HttpCrowd, that_waits_in_every_place_gives_way_to_as_many_as_come) {
 
 // They are refused, and so no handler takes any time.
 TEST_F(HttpCrowd, whose_long_heads_end_together_leaves_room_for_other_turns) {
+  if (BOOST_VERSION >= 108700)
+    GTEST_SKIP() << "this Beast parses each header as it arrives, so their ends take no time";
   constexpr std::size_t kClients = 40;
   options_.header_bytes_max = 1u << 20;
   serve();
