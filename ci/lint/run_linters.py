@@ -107,6 +107,10 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
     if language == "C++":
         subprocess.run(CONFIGURE, check=True, stdout=subprocess.DEVNULL)
         for first, *others in batches(files):
+            if first.suffix == ".c" and first.parts[0] == "tests":
+                # Its test compiles it, and clang-tidy would guess the flags of a C++ file.
+                yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", str(first), "--"]
+                continue
             checked = "|".join(re.escape("/".join(file.parts[-2:])) for file in [first, *others])
             yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", "-p", DATABASE,
                    f"--extra-arg=-I{ROOT}", f"--header-filter=(^|/)({checked})$",
