@@ -90,9 +90,17 @@ TEST(Availability, a_failover_must_not_fail_a_transaction) {
             "transaction failed without a conflict");
 }
 
+// The bug can also leave the writer held, and some seeds report that delay first.
 TEST(Availability, a_rolling_restart_must_not_fail_a_request) {
-  EXPECT_EQ(first_violation(Disturbed::rolling_restart, bug_named("stop_ends_transactions")),
-            "planned stop failed a request");
+  bool is_reported = false;
+  switch_bug_on(bug_named("stop_ends_transactions"));
+  for (std::uint64_t seed = 1; seed <= 500 && !is_reported; ++seed) {
+    if (draw_sweep_swarm(seed).disturbed != Disturbed::rolling_restart) continue;
+    const auto violation = run_seed(seed, {}).violation;
+    is_reported = violation && violation->rule == "planned stop failed a request";
+  }
+  switch_bug_on(Bug::none);
+  EXPECT_TRUE(is_reported);
 }
 
 TEST(Availability, concurrent_transactions_must_neither_block_writes_nor_conflict_on_keys) {
