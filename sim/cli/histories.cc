@@ -1,6 +1,7 @@
 #include "sim/cli/histories.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

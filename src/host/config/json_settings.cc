@@ -49,8 +49,8 @@ std::unexpected<Error> JsonSettings::invalid(std::string_view key, std::string_v
 Status JsonSettings::allow_only(std::initializer_list<std::string_view> keys) const {
   for (const auto& member : object_->get_object()) {
     if (std::ranges::none_of(keys, [&](auto key) { return is_same_key(key, member.key()); }))
-      return invalid(member.key(),
-                     fmt::format("is not a known key; the keys are {}", fmt::join(keys, ", ")));
+      return invalid(member.key(), fmt::format("is not a known key; the keys are {}",
+                                               fmt::join(keys.begin(), keys.end(), ", ")));
   }
   return {};
 }
