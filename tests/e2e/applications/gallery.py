@@ -21,6 +21,11 @@ class Program:
     source: str  # In GALLERY: a Python file, or the folder of a Go module.
     advice: str  # A part of the advice that its bug must get.
     flags: tuple[str, ...] = ()
+    advice_without_faults: str = ""  # Replaces `advice` if the shrunk failure needs no fault.
+
+    def expected_advice(self, failure: Any) -> str:
+        has_faults = "--faults none" not in failure["replay"]
+        return self.advice if has_faults else self.advice_without_faults or self.advice
 
     def command(self, scratch: Path) -> list[str]:
         """Returns the command line, after building the program in `scratch` if it needs that."""
@@ -40,8 +45,11 @@ PROGRAMS = [
     Program("late_starter.py", "put the check and the insert into one transaction"),
     Program("expired_lease.py", "stood still",
             ("--faults", "all,pause_client", "--pause-limit", "0")),
+    # This lease runs on the real clock. On a busy machine, it also expires while the holder's write
+    # waits for its turn behind the other client's polls, and shrinking then removes the pause.
     Program("local_lease.py", "stood still",
-            ("--faults", "all,pause_client", "--pause-limit", "600ms")),
+            ("--faults", "all,pause_client", "--pause-limit", "600ms"),
+            advice_without_faults="make the write conditional"),
     Program("late_attempt.py", "after its client had given up",
             ("--faults", "all,delay_request,delay_response")),
     Program("interrupted_job.py", "The application was killed",
