@@ -77,6 +77,10 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (has_key_ && !(baton_ && baton_->in_transaction)) lookup_ = request;
   }
 
+  [[nodiscard]] node::StepOptions step_options() const {
+    return {.own_commit = options_.own_commit};
+  }
+
   // Goes on until an operation has to wait, or all are done.
   void advance() {
     using enum Operation::Kind;
@@ -467,6 +471,7 @@ void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline
   node::Streams& streams = exchange->context.node.streams();
   const auto run = std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline),
                                                  std::move(baton), request);
+  request.step_options = run->step_options();
   streams.begin_request(stream, std::move(request));
   run->advance();
 }

@@ -15,6 +15,20 @@ constexpr Tunable<std::size_t> kLongStepBytes{"step_offload_bytes", std::size_t{
 // The leader reports every second that it is still serving a step.
 constexpr Tunable<Duration> kStepSilenceMax{"step_timeout", seconds(30)};
 constexpr unsigned kStepServed = 200;
+constexpr char kOwnCommitHeader[] = "own-commit";
+
+// The options travel in headers, because an earlier release ignores those that it does not know.
+void put_options(const StepOptions& options, wire::Forward& request) {
+  if (options.own_commit) request.headers.emplace_back(kOwnCommitHeader, "");
+}
+
+StepOptions options_in(const wire::Forward& request) {
+  StepOptions options;
+  for (const auto& [name, value] : request.headers) {
+    options.own_commit |= name == kOwnCommitHeader;
+  }
+  return options;
+}
 
 std::size_t bytes_of(const Step& step) {
   std::size_t bytes = step.response ? step.response->size() : 0;
@@ -44,9 +58,10 @@ void StepLink::convert(bool is_long, Work work, Done done) {
 
 void StepLink::send(Step step, Terms terms, StepFn done) {
   if (consensus_.core().role() == raft::Role::leader)
-    return server_.serve(std::move(step),
-                         {.may_write = terms.may_write, .demand = std::move(terms.demand)},
-                         with_position(consensus_, std::move(done)));
+    return server_.serve(
+        std::move(step),
+        {.may_write = terms.may_write, .demand = std::move(terms.demand), .options = terms.options},
+        with_position(consensus_, std::move(done)));
   const bool is_long = bytes_of(step) >= kLongStepBytes();
   convert(
       is_long, [step = std::move(step)] { return encode_step(step); },
@@ -54,6 +69,7 @@ void StepLink::send(Step step, Terms terms, StepFn done) {
         wire::Forward request;
         request.kind = wire::ForwardKind::step;
         request.headers = std::move(terms.credentials);
+        put_options(terms.options, request);
         request.body = std::move(body);
         forwarder_.attempt(std::move(request),
                            {.timeout = kStepSilenceMax(),
@@ -112,8 +128,10 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
           then(std::move(response));
         });
   };
-  StepServer::Terms terms{
-      .may_write = may_write, .demand = std::move(demand), .attempt = request.attempt()};
+  StepServer::Terms terms{.may_write = may_write,
+                          .demand = std::move(demand),
+                          .attempt = request.attempt(),
+                          .options = options_in(request)};
   const bool is_long = request.body.size() >= kLongStepBytes();
   convert(
       is_long, [body = std::move(request.body)] { return decode_step(body); },

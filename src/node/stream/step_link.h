@@ -20,6 +20,7 @@ class StepLink {
     Credentials credentials = {};
     bool may_commit = true;
     std::shared_ptr<sql::Demand> demand = nullptr;
+    StepOptions options = {};
   };
 
   StepLink(Consensus& consensus, Forwarder& forwarder, ComputePool& compute, StepServer& server)

@@ -37,6 +37,7 @@ class StepServer {
     std::shared_ptr<sql::Demand> demand = nullptr;  // If it ends, the transaction is rolled back.
     std::optional<wire::AttemptId> attempt = {};    // Absent if this node is the owner.
     bool needs_hold = false;                        // The step has been tried in a batch.
+    StepOptions options = {};
   };
   // Is told when a transaction is rolled back between two of its steps.
   using AbortedFn = std::function<void(StreamId stream, const StreamError& why)>;

@@ -74,6 +74,12 @@ bool StepServer::can_batch(const Step& step, const Terms& terms) const {
 }
 
 void StepServer::join_batch(Step&& step, Terms&& terms, StepFn&& done) {
+  // Any step that does not join a batch has an entry of its own anyway.
+  if (terms.options.own_commit) {
+    std::string command(step.commands.front().view());
+    wire::request_own_commit(command);
+    step.commands.front() = Blob(std::move(command));
+  }
   const auto batched =
       std::make_shared<Batched>(*this, std::move(step), std::move(terms), std::move(done));
   const Step& own = batched->step;

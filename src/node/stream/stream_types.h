@@ -63,6 +63,11 @@ struct IdempotencyKey {
   std::uint64_t digest = 0;  // Equal for the same request sent again.
 };
 
+// What a request asks of the leader in each step. A leader of release 0.5.0 ignores it.
+struct StepOptions {
+  bool own_commit = false;  // An autocommit write shares its entry with no other request.
+};
+
 struct StreamRequest {
   std::shared_ptr<sql::Demand> client = nullptr;  // If it ends, the stream is closed.
   std::optional<IdempotencyKey> key = {};
@@ -76,6 +81,7 @@ struct StreamRequest {
   bool is_relayed = false;  // A node that cannot own streams has passed it to this leader.
   // Null unless the client names a read level. The stream tells it what each statement has shown.
   std::shared_ptr<ReadSession> read_session = nullptr;
+  StepOptions step_options = {};
 };
 
 // What the first attempt of a request has stored with its key.

@@ -73,6 +73,7 @@ void StepSender::attempt(Sending& sending) {
   if (const StreamRequest* const request = job.request()) {
     terms.may_write = request->may_write;
     terms.credentials = request->credentials;
+    terms.options = request->step_options;
   }
   node_.link.send(std::move(step), std::move(terms), life_.guard([this, &sending](StepReply reply) {
     on_reply(sending, std::move(reply));
