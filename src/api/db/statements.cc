@@ -213,8 +213,8 @@ void finish_read(ExchangePtr exchange, AfterTimeout then, Result<node::Answer>&&
 void read_now(Context& context, ExchangePtr exchange, node::ReadLevel level, std::string&& command,
               Duration wait) {
   const ReadWait plan = read_wait(context, *exchange, level, wait);
-  exchange->stream =
-      std::make_shared<JsonStream>(context, exchange->params.render, exchange->responder.outlet());
+  exchange->stream = std::make_shared<JsonStream>(context, render_options_of(*exchange),
+                                                  exchange->responder.outlet());
   node::ReadTerms terms{.demand = exchange->request.demand, .stream = exchange->stream};
   auto done = [exchange = std::move(exchange),
                then = plan.then](Result<node::Answer>&& answer) mutable {

@@ -21,6 +21,7 @@ struct RenderOptions {
   bool blob_array = false;
   bool qualify_columns = false;
   bool raft_index = false;
+  bool stored_values = false;  // The client option of that name. It overrides `blob_array`.
 };
 
 struct Envelope {

@@ -4,18 +4,13 @@
 
 #include "api/text/go_format.h"
 #include "base/bugs.h"
+#include "base/utf8.h"
 
 namespace lockstep::api {
 namespace {
 
 // A longer value is written in pieces of this length, which divides by three.
 constexpr std::size_t kPieceBytes = 48u << 10;
-
-std::string_view shown_type(const sql::Rows& rows, std::size_t column) {
-  const std::string_view declared = rows.columns[column].type;
-  const bool infer = declared.empty() && column < rows.cells.size();
-  return infer ? inferred_type(rows.cells[column]) : declared;
-}
 
 std::string_view long_bytes(const sql::Cell& cell) {
   if (const auto* text = std::get_if<std::string>(&cell)) return *text;
@@ -147,6 +142,14 @@ std::string ResultsWriter::shown_name(const sql::Rows& rows, std::size_t column)
   return shown.table + "." + shown.name;
 }
 
+std::string_view ResultsWriter::shown_type(const sql::Rows& rows, std::size_t column) const {
+  const std::string_view declared = rows.columns[column].type;
+  if (!declared.empty() || column >= rows.cells.size()) return declared;
+  const sql::Cell& first = rows.cells[column];
+  if (options_.stored_values && std::holds_alternative<sql::Bytes>(first)) return "blob";
+  return inferred_type(first);
+}
+
 Status ResultsWriter::append_types_by_name(const sql::Rows& rows) {
   if (table_->width > 0) {
     member("types");
@@ -208,6 +211,7 @@ Status ResultsWriter::append_row(const sql::Rows& rows, std::size_t first_cell) 
 }
 
 Status ResultsWriter::append_value(const sql::Cell& cell, ColumnClass column) {
+  if (options_.stored_values) return append_stored_value(cell);
   const std::string_view bytes = long_bytes(cell);
   const bool is_blob = std::holds_alternative<sql::Bytes>(cell);
   const bool in_pieces =
@@ -217,6 +221,21 @@ Status ResultsWriter::append_value(const sql::Cell& cell, ColumnClass column) {
                        options_.blob_array && !LOCKSTEP_BUG(blob_array_ignored));
   if (!is_blob || column == ColumnClass::text_like) return append_long(bytes, ValueForm::text);
   return append_long(bytes, options_.blob_array ? ValueForm::byte_array : ValueForm::base64);
+}
+
+Status ResultsWriter::append_stored_value(const sql::Cell& cell) {
+  if (const auto* real = std::get_if<double>(&cell)) {
+    append_stored_real(out_, *real);
+    return {};
+  }
+  const auto* const text = std::get_if<std::string>(&cell);
+  if (text != nullptr && is_valid_utf8(*text)) return append_text(*text);
+  if (text == nullptr && !std::holds_alternative<sql::Bytes>(cell))
+    return append_cell(out_, cell, ColumnClass::plain, false);
+  out_ += text != nullptr ? R"({"text":)" : R"({"blob":)";
+  TRY(append_long(long_bytes(cell), ValueForm::base64));
+  out_ += '}';
+  return {};
 }
 
 Status ResultsWriter::append_text(std::string_view text) {

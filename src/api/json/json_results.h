@@ -71,10 +71,12 @@ class ResultsWriter {
   template <class Text>
   Status append_strings(Member name, Text text);
   [[nodiscard]] std::string shown_name(const sql::Rows& rows, std::size_t column) const;
+  [[nodiscard]] std::string_view shown_type(const sql::Rows& rows, std::size_t column) const;
   Status append_types_by_name(const sql::Rows& rows);
   Status append_rows(const sql::Rows& rows);
   Status append_row(const sql::Rows& rows, std::size_t first_cell);
   Status append_value(const sql::Cell& cell, ColumnClass column);
+  Status append_stored_value(const sql::Cell& cell);
   // A name, a type or an error, which may be as long as any value.
   Status append_text(std::string_view text);
   Status append_long(std::string_view bytes, ValueForm form);

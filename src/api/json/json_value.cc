@@ -135,4 +135,14 @@ Status append_cell(std::string& out, const sql::Cell& cell, ColumnClass column, 
   return std::visit(CellWriter{out, column, blob_array}, cell);
 }
 
+// SQLite turns NaN into NULL.
+void append_stored_real(std::string& out, double value) {
+  const std::size_t start = out.size();
+  if (std::isfinite(value))
+    append_json_number(out, value);
+  else
+    out += value < 0 ? "-1e999" : "1e999";
+  if (out.find_first_of(".e", start) == std::string::npos) out += ".0";
+}
+
 }  // namespace lockstep::api

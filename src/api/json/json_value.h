@@ -34,4 +34,7 @@ void append_piece(std::string& out, std::string_view piece, ValueForm form);
 // is an error of its statement.
 Status append_cell(std::string& out, const sql::Cell& cell, ColumnClass column, bool blob_array);
 
+// Appends a REAL so that it never reads as an integer: 1.0, 1e+21, and 1e999 for infinity.
+void append_stored_real(std::string& out, double value);
+
 }  // namespace lockstep::api

@@ -12,14 +12,15 @@ namespace lockstep::api {
 inline constexpr std::string_view kOptionsHeader = "x-lockstep-options";
 
 struct ClientOptions {
-  bool identity = false;    // Which cluster and which node respond.
-  bool writer = false;      // Whether a statement has used the writer.
-  bool bytes = false;       // The exact bytes of text that is not UTF-8.
-  bool loss = false;        // Whether a stream was lost with its node.
-  bool parts = false;       // A large result, while it is being read.
-  bool index = false;       // A committed log index, for the client's idempotency keys.
-  bool resume = false;      // A baton with a stored response.
-  bool own_commit = false;  // Not a fact: the write shares its commit with no other request.
+  bool identity = false;       // Which cluster and which node respond.
+  bool writer = false;         // Whether a statement has used the writer.
+  bool bytes = false;          // The exact bytes of text that is not UTF-8.
+  bool loss = false;           // Whether a stream was lost with its node.
+  bool parts = false;          // A large result, while it is being read.
+  bool index = false;          // A committed log index, for the client's idempotency keys.
+  bool resume = false;         // A baton with a stored response.
+  bool stored_values = false;  // Values under /db/, without conversion by their declared type.
+  bool own_commit = false;     // Not a fact: the write shares its commit with no other request.
 };
 
 // Unknown words are ignored, so that a later client works with this server.

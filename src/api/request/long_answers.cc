@@ -41,7 +41,7 @@ struct Aside {
                  .error = {},
                  .time = exchange.context.clock.now() - exchange.started,
                  .raft_index = exchange.read_at ? exchange.read_at->entry : answer.raft_index},
-        options(exchange.params.render),
+        options(render_options_of(exchange)),
         outcome(what_came_of(answer.result, exchange.params.transaction)) {}
 
   // What `render` makes of it. Millions of values take their time to go, too.

@@ -1,5 +1,7 @@
 #include "api/request/replies.h"
 
+#include "api/request/client_options.h"
+
 namespace lockstep::api {
 namespace {
 
@@ -120,13 +122,19 @@ Response results_response(const Context& context, const Exchange& exchange, std:
   return response;
 }
 
+RenderOptions render_options_of(const Exchange& exchange) {
+  RenderOptions options = exchange.params.render;
+  options.stored_values = client_options_of(exchange.request).stored_values;
+  return options;
+}
+
 Response results_response(const Context& context, const Exchange& exchange,
                           const node::Answer* answer, std::string error) {
   const Envelope envelope{.result = answer != nullptr ? &answer->result : nullptr,
                           .error = std::move(error),
                           .time = context.clock.now() - exchange.started,
                           .raft_index = answer != nullptr ? answer->raft_index : LogIndex{}};
-  auto body = render(envelope, exchange.params.render);
+  auto body = render(envelope, render_options_of(exchange));
   if (!body) return text_response(500, body.error().text);
   return results_response(context, exchange, std::move(*body));
 }

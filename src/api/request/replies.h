@@ -50,6 +50,8 @@ Response results_head(const Context& context);
 // Rendered results, whoever asked for them.
 Response results_response(const Context& context, const Exchange& exchange, std::string body);
 
+// How the request's parameters and client options ask for its results to be written.
+RenderOptions render_options_of(const Exchange& exchange);
 // The envelope as a response: 200, or 500 if a value has no JSON form.
 Response results_response(const Context& context, const Exchange& exchange,
                           const node::Answer* answer, std::string error);
