@@ -40,11 +40,19 @@ struct StreamState {
   bool has_connection = false;
 };
 
+// With Column::table, the stored column that a result column shows.
+struct ColumnOrigin {
+  std::string database;
+  std::string column;
+};
+
 struct StatementDescription {
   std::vector<std::optional<std::string>> parameters;  // Their names, with the prefix.
   Columns columns;
   bool is_explain = false;
   bool is_read_only = false;
+  // One for each column, and nullopt for an expression. Empty if the leader has not sent them.
+  std::vector<std::optional<ColumnOrigin>> origins = {};
 };
 
 struct StatementOutcome {

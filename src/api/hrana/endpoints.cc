@@ -97,7 +97,8 @@ void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipel
                outline = outline_of(pipeline)](node::RequestEnd end) mutable {
     if (!end && end.error().kind == node::StreamError::Kind::busy && !streams.can_own())
       return serve_later(context, std::move(exchange), std::move(end.error().text));
-    if (!end) return refuse(*exchange, failure_of(end.error()));
+    if (!end)
+      return refuse(*exchange, failure_of(end.error(), client_options_of(exchange->request)));
     if (*end)
       return exchange->responder.answer(
           repeated_response(sessions_of(context), *exchange, outline, baton, **end));
@@ -135,8 +136,9 @@ void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipelin
   }
   const bool is_long = exchange->request.body.size() >= kOffloadBytes();
   auto render = [pipeline = std::move(pipeline), baton = std::move(baton), lost = std::move(lost),
-                 nonce = sessions_of(context).draw_nonce(), user = exchange->user] {
-    RefusedPipeline refused = refuse_pipeline(pipeline, baton, lost);
+                 nonce = sessions_of(context).draw_nonce(), user = exchange->user,
+                 options = client_options_of(exchange->request)] {
+    RefusedPipeline refused = refuse_pipeline(pipeline, baton, lost, options);
     std::optional<std::string> next;
     if (refused.next) {
       refused.next->nonce = nonce;

@@ -28,6 +28,16 @@ Code code_of_sqlite(int extended_code) {
   return {kSqliteCodeNames.at(primary < kSqliteCodeNames.size() ? primary : 0), 400};
 }
 
+int extended_code_of(const node::StreamError& error) {
+  using Kind = node::StreamError::Kind;
+  constexpr int kSqliteError = 1;
+  constexpr int kSqliteBusy = 5;
+  if (error.kind == Kind::busy) return kSqliteBusy;
+  if (error.kind == Kind::conflict) return node::kSqliteBusySnapshot;
+  if (error.kind != Kind::sql) return 0;
+  return error.sqlite_code != 0 ? error.sqlite_code : kSqliteError;
+}
+
 Failure failure_of_response(const Response& response) {
   std::string text = response.body;
   if (text.ends_with('\n')) text.pop_back();
@@ -92,6 +102,12 @@ Failure failure_of(const node::StreamError& error) {
   std::unreachable();
 }
 
+Failure failure_of(const node::StreamError& error, const ClientOptions& options) {
+  Failure result = failure_of(error);
+  if (options.c_api) result.extended_code = extended_code_of(error);
+  return result;
+}
+
 std::string size_text(std::size_t bytes) {
   constexpr std::size_t kMiB = std::size_t{1} << 20U;
   return bytes % kMiB == 0 ? std::to_string(bytes / kMiB) + " MiB"
@@ -103,7 +119,10 @@ void append_error(std::string& out, const Failure& failure) {
   append_json_string(out, failure.message);
   out += R"(,"code":")";
   out += failure.code.name;
-  out += "\"}";
+  out += '"';
+  if (failure.extended_code != 0)
+    out += R"(,"extended_code":)" + std::to_string(failure.extended_code);
+  out += '}';
 }
 
 Response json_response(unsigned status, std::string body) {

@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "api/http/message.h"
+#include "api/request/client_options.h"
 #include "node/stream/stream_types.h"
 
 namespace lockstep::api::hrana {
@@ -36,12 +37,15 @@ inline constexpr Code kUnavailable{"UNAVAILABLE", 503};
 struct Failure {
   Code code;
   std::string message;
+  int extended_code = 0;  // SQLite's extended result code. Zero is not sent.
 };
 
 // Appends the code to the message, because some drivers show their callers nothing else.
 Failure failure(Code code, std::string_view message);
 // An error of SQLite keeps its message unchanged, because ORMs match on it.
 Failure failure_of(const node::StreamError& error);
+// With the option `c-api`, an error with a code of SQLite also gets the extended one.
+Failure failure_of(const node::StreamError& error, const ClientOptions& options);
 
 // A limit for a message: "64 MiB", or "2000 bytes" if it is not a multiple of 1 MiB.
 std::string size_text(std::size_t bytes);

@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "sql/util/script.h"
 
@@ -41,6 +42,8 @@ std::vector<std::string> Predictor::predict(const Pipeline& pipeline, const Posi
   for (std::size_t i = at.operation + 1; goes_on && i < pipeline.operations.size(); ++i) {
     const Operation& next = pipeline.operations[i];
     std::vector<StepOutcome> outcomes;
+    if (next.kind == get_autocommit && reports_counters_ && !LOCKSTEP_BUG(counters_run_ahead))
+      break;
     // Operations without a statement are paid for too, because there can be many.
     if (next.kind == describe || (next.steps.empty() && !pay(0))) break;
     goes_on = next.kind == sequence ? add_script(*next.sql.text) : add_steps(next.steps, outcomes);

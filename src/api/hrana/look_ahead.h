@@ -29,6 +29,10 @@ class Predictor {
     std::string_view script = {};        // What follows the statement in its sequence.
   };
 
+  // A stream knows its counters only after the last statement of a step. If `get_autocommit`
+  // reports them, a prediction therefore ends before it.
+  explicit Predictor(bool reports_counters = false) : reports_counters_(reports_counters) {}
+
   // The commands that follow if every statement succeeds and leaves the stream as `wanted` says.
   // They end before a `describe`. Precondition: the pipeline's stored SQL is resolved.
   std::vector<std::string> predict(const Pipeline& pipeline, const Position& at,
@@ -44,6 +48,7 @@ class Predictor {
   bool add(std::string command);
   bool pay(std::size_t bytes);
 
+  bool reports_counters_;
   std::int64_t credit_ = kLookAheadBytesMax();
   node::LookAhead wanted_;  // What is left of it, in the current prediction.
   std::vector<std::string> commands_;

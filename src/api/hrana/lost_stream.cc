@@ -25,11 +25,13 @@ Failure failure_of_loss(Loss loss, const Baton& baton, const std::string& cause)
 
 class PipelineRefusal {
  public:
-  PipelineRefusal(Endpoint endpoint, Failure why, bool in_transaction, bool is_ended)
+  PipelineRefusal(Endpoint endpoint, Failure why, bool in_transaction, bool is_ended,
+                  const sql::StreamState* reported_state)
       : endpoint_(endpoint),
         why_(std::move(why)),
         is_open_(in_transaction),
         is_ended_(is_ended),
+        reported_state_(reported_state),
         body_(endpoint) {}
 
   void add(const Operation& operation) {
@@ -48,7 +50,7 @@ class PipelineRefusal {
       case store_sql:
         return body_.add(operation.kind, std::unexpected(why_));
       case get_autocommit:
-        return body_.add_autocommit(is_autocommit());
+        return body_.add_autocommit(is_autocommit(), std::nullopt, reported_state_);
       case close:
       case close_sql:
         return body_.add(operation.kind, "");
@@ -91,18 +93,20 @@ class PipelineRefusal {
   const Failure why_;
   bool is_open_;
   const bool is_ended_;
+  const sql::StreamState* const reported_state_;  // Null unless the client asks for the counters.
   ResponseBody body_;
 };
 
 }  // namespace
 
 RefusedPipeline refuse_pipeline(const Pipeline& pipeline, const Baton& baton,
-                                const LostStream& lost) {
+                                const LostStream& lost, const ClientOptions& options) {
   const bool is_unknown = baton.loss == Loss::unknown ||
                           (!lost.is_unused && may_commit(pipeline, baton.in_transaction));
   const Loss loss = is_unknown ? Loss::unknown : Loss::aborted;
   PipelineRefusal refusal(pipeline.endpoint, failure_of_loss(loss, baton, lost.cause),
-                          baton.in_transaction, lost.is_ended);
+                          baton.in_transaction, lost.is_ended,
+                          options.c_api ? &baton.state : nullptr);
   for (const Operation& operation : pipeline.operations) refusal.add(operation);
   if (pipeline.closes()) return {.body = refusal.take(), .next = std::nullopt};
   const bool stays_lost = !refusal.is_autocommit() && !LOCKSTEP_BUG(lost_transaction_autocommits);

@@ -29,7 +29,7 @@ struct RefusedPipeline {
 
 // Fails every statement, except a ROLLBACK that ends the lost transaction.
 RefusedPipeline refuse_pipeline(const Pipeline& pipeline, const Baton& baton,
-                                const LostStream& lost);
+                                const LostStream& lost, const ClientOptions& options = {});
 
 // The error for the statements of later requests, until the client ends the transaction.
 std::optional<node::StreamError> error_of_loss(Loss loss);

@@ -78,7 +78,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   }
 
   [[nodiscard]] node::StepOptions step_options() const {
-    return {.own_commit = options_.own_commit};
+    return {.own_commit = options_.own_commit, .origins = options_.c_api};
   }
 
   // Goes on until an operation has to wait, or all are done.
@@ -99,9 +99,10 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
         body_.end_batch();
         steps_.clear();
       } else if (kind == get_autocommit) {
-        body_.add_autocommit(is_autocommit(), options_.writer
-                                                  ? std::optional(streams_.has_used_writer(stream_))
-                                                  : std::nullopt);
+        body_.add_autocommit(
+            is_autocommit(),
+            options_.writer ? std::optional(streams_.has_used_writer(stream_)) : std::nullopt,
+            options_.c_api ? &streams_.state(stream_) : nullptr);
       } else {
         body_.add(kind, "");
       }
@@ -213,7 +214,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
                                                                   : std::nullopt,
             .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes),
             .updates_or_deletes = step().updates_or_deletes(),
-            .has_exact_text = options_.bytes};
+            .has_exact_text = options_.bytes,
+            .has_origins = options_.c_api};
   }
 
   // Nothing that follows the first part may replace the response, as the lookup of a key would. So
@@ -294,7 +296,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   // In reply to a key, STREAM_EXPIRED says that no attempt has committed. This attempt cannot know.
   Failure note_error(const node::StreamError& error) {
     if (error.is_transient) transient_cause_ = error.text;
-    if (!has_key_ || error.kind != node::StreamError::Kind::closed) return failure_of(error);
+    if (!has_key_ || error.kind != node::StreamError::Kind::closed)
+      return failure_of(error, options_);
     return failure(kTransactionAborted, "the stream was closed: " + error.text);
   }
 
@@ -448,7 +451,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   std::size_t next_ = 0;            // The index of the current operation.
   std::vector<StepOutcome> steps_;  // Those of the current batch that are done.
   std::shared_ptr<SequenceReader> sequence_;
-  Predictor predictor_;
+  Predictor predictor_{options_.c_api};
   bool has_run_ahead_ = false;        // The next statement has run, because the last one succeeded.
   bool has_stored_outcomes_ = false;  // See Streams::has_stored_outcomes().
 

@@ -15,19 +15,20 @@ namespace {
 
 // Returns nullopt for a step that was skipped.
 std::optional<Rendered> render_stored(const sql::StoredOutcomes& stored, std::size_t step,
-                                      const ResultFormat& format) {
+                                      const ResultFormat& format, const ClientOptions& options) {
   if (step < stored.earlier_statements) return render_result({}, format).value();
   if (step - stored.earlier_statements >= stored.outcomes.size()) return std::nullopt;
   const sql::StatementOutcome& outcome = stored.outcomes[step - stored.earlier_statements];
   if (const auto* const error = std::get_if<sql::SqlError>(&outcome.result.outcome))
-    return Rendered(
-        std::unexpected(failure_of({node::StreamError::Kind::sql, error->text, error->code})));
+    return Rendered(std::unexpected(
+        failure_of({node::StreamError::Kind::sql, error->text, error->code}, options)));
   return render_result(outcome, format).value();
 }
 
 // The chain has used the writer, and has left no transaction open.
 ResponseBody render_chain(const Pipeline& pipeline, const ClientOptions& options,
-                          const sql::StoredOutcomes& stored) {
+                          const sql::StoredOutcomes& stored,
+                          const std::optional<sql::StreamState>& state) {
   ResponseBody body(pipeline.endpoint);
   const Operation& first = pipeline.operations.front();
   const bool is_batch = first.kind == Operation::Kind::batch;
@@ -37,13 +38,14 @@ ResponseBody render_chain(const Pipeline& pipeline, const ClientOptions& options
                         .updates_or_deletes = first.steps[i].updates_or_deletes(),
                         .has_exact_text = options.bytes};
     if (pipeline.endpoint == Endpoint::cursor) format.cursor_step = i;
-    std::optional<Rendered> result = render_stored(stored, i, format);
+    std::optional<Rendered> result = render_stored(stored, i, format, options);
     is_batch ? body.add_step(std::move(result)) : body.add(first.kind, std::move(result).value());
   }
   if (is_batch) body.end_batch();
   for (const Operation& operation : std::span(pipeline.operations).subspan(1)) {
     if (operation.kind == Operation::Kind::get_autocommit)
-      body.add_autocommit(true, options.writer ? std::optional(true) : std::nullopt);
+      body.add_autocommit(true, options.writer ? std::optional(true) : std::nullopt,
+                          options.c_api && state ? &*state : nullptr);
     else
       body.add(operation.kind, "");
   }
@@ -61,16 +63,17 @@ bool can_resume(const Pipeline& pipeline, const std::optional<Baton>& baton,
 }
 
 Response with_results(std::string head, const Pipeline& pipeline, const ClientOptions& options,
-                      const std::string& stored) {
-  if (!sql::are_outcomes(stored)) return finished_response(std::move(head) + stored);
+                      const node::StoredResponse& stored) {
+  if (!sql::are_outcomes(stored.bytes)) return finished_response(std::move(head) + stored.bytes);
   // Only a loaded file can have outcomes that do not fit the request.
-  const Result<sql::StoredOutcomes> outcomes = sql::decode_outcomes(stored);
+  const Result<sql::StoredOutcomes> outcomes = sql::decode_outcomes(stored.bytes);
   if (!outcomes ||
       outcomes->earlier_statements + outcomes->outcomes.size() > chain_length(pipeline))
     return error_response(failure(kAlreadyCommitted,
                                   "this request was carried out before, but its stored results "
                                   "cannot be read; treat it as a success"));
-  return finished_response(render_chain(pipeline, options, *outcomes).take(std::move(head)));
+  return finished_response(
+      render_chain(pipeline, options, *outcomes, stored.state).take(std::move(head)));
 }
 
 }  // namespace
@@ -82,7 +85,7 @@ Response repeated_response(Sessions& sessions, const Exchange& exchange, const P
   if (options.resume && can_resume(pipeline, baton, stored))
     next = sessions.issue({.state = stored.state.value()}, exchange.user);
   Response response =
-      with_results(response_head(pipeline.endpoint, next), pipeline, options, stored.bytes);
+      with_results(response_head(pipeline.endpoint, next), pipeline, options, stored);
   response.headers.emplace_back("X-Lockstep-Replayed", "true");
   return response;
 }

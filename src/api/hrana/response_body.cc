@@ -1,5 +1,7 @@
 #include "api/hrana/response_body.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 
 #include "api/text/go_format.h"
@@ -92,11 +94,16 @@ void ResponseBody::add(Operation::Kind kind, Rendered result) {
   results_.append("}}");
 }
 
-void ResponseBody::add_autocommit(bool is_autocommit, std::optional<bool> used_writer) {
+void ResponseBody::add_autocommit(bool is_autocommit, std::optional<bool> used_writer,
+                                  const sql::StreamState* state) {
   CHECK(!is_in_batch_);
   begin_result(ok_prefix(Operation::Kind::get_autocommit));
   if (used_writer)
     results_.append(*used_writer ? R"(,"used_writer":true)" : R"(,"used_writer":false)");
+  if (state != nullptr)
+    results_.append(fmt::format(R"(,"last_insert_rowid":"{}","changes":"{}","total_changes":"{}")",
+                                state->counters.last_insert_id, state->counters.rows_affected,
+                                state->total_changes));
   results_.append(is_autocommit ? R"(,"is_autocommit":true}})" : R"(,"is_autocommit":false}})");
 }
 

@@ -29,7 +29,9 @@ class ResponseBody {
 
   // Adds the outcome of an operation other than a batch. An empty text stands for no result.
   void add(Operation::Kind kind, Rendered result);
-  void add_autocommit(bool is_autocommit, std::optional<bool> used_writer = std::nullopt);
+  // The result has the counters of `state`, unless that is null.
+  void add_autocommit(bool is_autocommit, std::optional<bool> used_writer,
+                      const sql::StreamState* state);
   void begin_batch();
   // Adds the next step of the batch; nullopt if it was skipped.
   void add_step(std::optional<Rendered> result);

@@ -19,6 +19,8 @@ constexpr Tunable<std::size_t> kSampledCells{"hrana_sampled_cells", 1024};
 constexpr std::size_t kUsualResultBytes = 256;
 constexpr std::uint64_t kBytesPerValue = sizeof(sql::Cell) + 40;
 
+using Origins = std::span<const std::optional<sql::ColumnOrigin>>;
+
 std::size_t content_size(const sql::Cell& cell) {
   if (const auto* text = std::get_if<std::string>(&cell)) return text->size();
   if (const auto* blob = std::get_if<sql::Bytes>(&cell)) return blob->value.size();
@@ -63,16 +65,31 @@ struct ValueWriter {
   }
 };
 
-void append_columns(std::string& out, const sql::Columns& columns) {
+void append_origin(std::string& out, const sql::Column& column,
+                   const std::optional<sql::ColumnOrigin>& origin) {
+  if (!origin) {
+    out += R"(,"database":null,"table":null,"origin":null)";
+    return;
+  }
+  append_json_string(out += R"(,"database":)", origin->database);
+  append_json_string(out += R"(,"table":)", column.table);
+  append_json_string(out += R"(,"origin":)",
+                     LOCKSTEP_BUG(origin_is_alias) ? column.name : origin->column);
+}
+
+// `origins` is empty, or has an element for each column.
+void append_columns(std::string& out, const sql::Columns& columns, Origins origins = {}) {
   out += R"("cols":[)";
-  for (const sql::Column& column : columns) {
-    out += &column == columns.begin() ? R"({"name":)" : R"(,{"name":)";
+  for (std::size_t i = 0; i < columns.size(); ++i) {
+    const sql::Column& column = columns[i];
+    out += i == 0 ? R"({"name":)" : R"(,{"name":)";
     append_json_string(out, column.name);
     out += R"(,"decltype":)";
     if (column.declared.empty())
       out += "null";
     else
       append_json_string(out, column.declared);
+    if (!origins.empty()) append_origin(out, column, origins[i]);
     out += '}';
   }
   out += ']';
@@ -106,7 +123,8 @@ void append_counters(std::string& out, const sql::Counters& counters, const Resu
   out += has_rowid ? '"' + std::to_string(counters.last_insert_id) + '"' : "null";
 }
 
-void append_description(std::string& out, const sql::StatementDescription& description) {
+void append_description(std::string& out, const sql::StatementDescription& description,
+                        bool has_origins) {
   out += R"({"params":[)";
   for (const std::optional<std::string>& name : description.parameters) {
     out += &name == description.parameters.data() ? R"({"name":)" : R"(,{"name":)";
@@ -117,7 +135,7 @@ void append_description(std::string& out, const sql::StatementDescription& descr
     out += '}';
   }
   out += "],";
-  append_columns(out, description.columns);
+  append_columns(out, description.columns, has_origins ? description.origins : Origins());
   out += description.is_explain ? R"(,"is_explain":true)" : R"(,"is_explain":false)";
   out += description.is_read_only ? R"(,"is_readonly":true})" : R"(,"is_readonly":false})";
 }
@@ -129,7 +147,7 @@ std::optional<std::string> render_result(const sql::StatementOutcome& outcome,
   std::string out;
   out.reserve(kUsualResultBytes);
   if (outcome.description) {
-    append_description(out, *outcome.description);
+    append_description(out, *outcome.description, format.has_origins);
   } else {
     const auto* const rows = std::get_if<sql::Rows>(&outcome.result.outcome);
     const auto& step = format.cursor_step;

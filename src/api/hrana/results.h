@@ -20,6 +20,7 @@ struct ResultFormat {
   std::size_t bytes_max = SIZE_MAX;
   bool updates_or_deletes = false;  // The statement is an UPDATE or a DELETE.
   bool has_exact_text = false;
+  bool has_origins = false;  // A description names the origin of each column, if that is known.
 };
 
 // Returns a JSON array of the rows, and a line feed.

@@ -21,6 +21,7 @@ ClientOptions client_options_of(const Request& request) {
       options.parts |= word == "parts";
       options.index |= word == "index";
       options.resume |= word == "resume";
+      options.c_api |= word == "c-api";
       options.stored_values |= word == "stored-values";
       options.own_commit |= word == "own-commit";
     }

@@ -19,6 +19,7 @@ struct ClientOptions {
   bool parts = false;          // A large result, while it is being read.
   bool index = false;          // A committed log index, for the client's idempotency keys.
   bool resume = false;         // A baton with a stored response.
+  bool c_api = false;          // Extended result codes, counters and the origin of columns.
   bool stored_values = false;  // Values under /db/, without conversion by their declared type.
   bool own_commit = false;     // Not a fact: the write shares its commit with no other request.
 };

@@ -62,3 +62,5 @@
 {"stream_foreign_keys_from_owner",
  "a stream on a lagging follower ignores stream_foreign_keys, and commits a row without a parent",
  "tests/node/stream/stream_state_test.cc"},
+{"counters_run_ahead", "get_autocommit reports the counters of a later statement of its request"},
+{"origin_is_alias", "describe reports a column's alias as its origin"},

@@ -34,6 +34,9 @@ void members(auto& io, Is<sql::Counters> auto& m) {
 void members(auto& io, Is<sql::Column> auto& m) {
   io(m.name, m.type, m.table, m.declared);
 }
+void members(auto& io, Is<sql::ColumnOrigin> auto& m) {
+  io(m.database, m.column);
+}
 void members(auto& io, Is<sql::StatementDescription> auto& m) {
   io(m.parameters, m.columns, m.is_explain, m.is_read_only);
 }
@@ -204,6 +207,12 @@ class StepReader {
   bool is_valid_ = true;
 };
 
+// A step describes at most one statement. Returns null if it has described none.
+auto* description_in(Is<StepReply> auto& reply) {
+  auto* const first = reply.details.empty() ? nullptr : &reply.details.front();
+  return first != nullptr && first->description ? &*first->description : nullptr;
+}
+
 // Returns nullopt if the members fit no kind.
 std::optional<Step::Kind> kind_on_wire(const Step& step, bool only_describes) {
   if (step.response && !step.key) return std::nullopt;
@@ -227,6 +236,8 @@ std::string encode_step(const Step& step) {
 std::string encode_step_reply(const StepReply& reply) {
   StepWriter writer;
   writer(reply);
+  const sql::StatementDescription* const description = description_in(reply);
+  if (description != nullptr && !description->origins.empty()) writer(description->origins);
   return writer.take();
 }
 
@@ -252,7 +263,14 @@ Result<StepReply> decode_step_reply(std::string_view bytes) {
   StepReply reply;
   StepReader reader(bytes);
   reader(reply);
-  if (!reader.is_complete()) return fail(Errc::corrupt, "malformed reply to a step");
+  bool has_valid_origins = true;
+  if (auto* const description = description_in(reply); description != nullptr && !reader.at_end()) {
+    reader(description->origins);
+    has_valid_origins =
+        !description->origins.empty() && description->origins.size() == description->columns.size();
+  }
+  if (!reader.is_complete() || !has_valid_origins)
+    return fail(Errc::corrupt, "malformed reply to a step");
   return reply;
 }
 

@@ -2,7 +2,8 @@
 // The members follow in the order of their structs, except Step::kind. One flag after the commands
 // marks Kind::describe, and the other kinds follow from which of the commands, the key and the
 // response are present. The format belongs to cluster version 2. From version 3 on, a step with
-// Step::ends_request has that as an optional number at its end. Pure.
+// Step::ends_request has that as an optional number at its end. A reply ends with the origins of a
+// description's columns if it has any, which needs StepOptions::origins. Pure.
 #pragma once
 
 #include <string>

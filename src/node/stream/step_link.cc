@@ -16,16 +16,19 @@ constexpr Tunable<std::size_t> kLongStepBytes{"step_offload_bytes", std::size_t{
 constexpr Tunable<Duration> kStepSilenceMax{"step_timeout", seconds(30)};
 constexpr unsigned kStepServed = 200;
 constexpr char kOwnCommitHeader[] = "own-commit";
+constexpr char kOriginsHeader[] = "origins";
 
 // The options travel in headers, because an earlier release ignores those that it does not know.
 void put_options(const StepOptions& options, wire::Forward& request) {
   if (options.own_commit) request.headers.emplace_back(kOwnCommitHeader, "");
+  if (options.origins) request.headers.emplace_back(kOriginsHeader, "");
 }
 
 StepOptions options_in(const wire::Forward& request) {
   StepOptions options;
   for (const auto& [name, value] : request.headers) {
     options.own_commit |= name == kOwnCommitHeader;
+    options.origins |= name == kOriginsHeader;
   }
   return options;
 }

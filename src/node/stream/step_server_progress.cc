@@ -117,6 +117,9 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
     return drop_transaction(guest);
   }
   StepReply& reply = running.reply.emplace(done_reply(progress, running.stamps));
+  // An owner of release 0.5.0 never asks for origins, and could not decode a reply with them.
+  for (StepReply::Details& details : reply.details)
+    if (details.description && !running.terms.options.origins) details.description->origins.clear();
   if (hold.commits) {
     if (running.terms.attempt) hold.claim->receipt = receipt_for(*running.terms.attempt, reply);
     return;

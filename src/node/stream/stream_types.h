@@ -66,6 +66,7 @@ struct IdempotencyKey {
 // What a request asks of the leader in each step. A leader of release 0.5.0 ignores it.
 struct StepOptions {
   bool own_commit = false;  // An autocommit write shares its entry with no other request.
+  bool origins = false;     // A description has the origins of its columns.
 };
 
 struct StreamRequest {

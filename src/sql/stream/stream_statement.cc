@@ -30,6 +30,13 @@ std::vector<int> positions_of(sqlite3_stmt* statement, std::string_view name) {
   return positions;
 }
 
+std::optional<ColumnOrigin> origin_of_column(sqlite3_stmt* statement, int column) {
+  const char* const database = sqlite3_column_database_name(statement, column);
+  const char* const name = sqlite3_column_origin_name(statement, column);
+  if (database == nullptr || name == nullptr) return std::nullopt;
+  return ColumnOrigin{.database = database, .column = name};
+}
+
 StatementDescription description_of(Statement& statement) {
   StatementDescription description{.parameters = {},
                                    .columns = statement.no_rows().columns,
@@ -40,6 +47,8 @@ StatementDescription description_of(Statement& statement) {
     description.parameters.push_back(name == nullptr ? std::nullopt
                                                      : std::optional<std::string>(name));
   }
+  for (int i = 0; std::cmp_less(i, description.columns.size()); ++i)
+    description.origins.push_back(origin_of_column(statement.get(), i));
   return description;
 }
 

@@ -74,6 +74,7 @@ void StepSender::attempt(Sending& sending) {
     terms.may_write = request->may_write;
     terms.credentials = request->credentials;
     terms.options = request->step_options;
+    terms.options.origins &= step.kind == Step::Kind::describe;
   }
   node_.link.send(std::move(step), std::move(terms), life_.guard([this, &sending](StepReply reply) {
     on_reply(sending, std::move(reply));
