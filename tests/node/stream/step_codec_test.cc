@@ -95,6 +95,20 @@ TEST(StepCodec, a_reply_keeps_error_codes_and_declared_types) {
   EXPECT_EQ(copy.details.at(0).digest, 8u);
 }
 
+TEST(StepCodec, the_origins_of_all_columns_follow_an_unchanged_reply) {
+  StepReply reply;
+  reply.results.statements.emplace_back();
+  auto& description = reply.details.emplace_back().description.emplace();
+  description.columns = sql::Columns{sql::Column{.name = "a"}, sql::Column{.name = "1"}};
+  const std::string without_origins = encode_step_reply(reply);
+  description.origins = {sql::ColumnOrigin{.database = "d", .column = "c"}, std::nullopt};
+  const std::string bytes = encode_step_reply(reply);
+  EXPECT_EQ(bytes, (without_origins + std::string{2, 1, 1, 'd', 1, 'c', 0}));
+  EXPECT_EQ(encode_step_reply(decode_step_reply(bytes).value()), bytes);
+  description.origins.pop_back();
+  EXPECT_FALSE(decode_step_reply(encode_step_reply(reply)));
+}
+
 TEST(StepCodec, a_truncated_or_malformed_step_is_refused) {
   const std::string bytes = encode_step(sample_step());
   for (std::size_t size = 0; size < bytes.size(); ++size)
