@@ -1,6 +1,7 @@
 // Interactive transactions over Hrana.
 #include <algorithm>
 #include "sim/features/features.h"
+#include "sim/features/transactions/c_api_drill.h"
 #include "sim/features/transactions/hrana_clients.h"
 #include "sim/features/transactions/program_workload.h"
 #include "sim/features/transactions/queue_drill.h"
@@ -72,7 +73,12 @@ Feature transactions_feature() {
        [](World& world, TimePoint until) { world.part<ProgramWorkload>().start(until); }},
       {"slow_forwards", has_slow_forwards, start_slow_forwards},
   };
-  feature.drills = {{"queue_drill", 10, 1, nullptr, run_queue_drill}};
+  // Both drills are short and need the same cluster, so they share their seeds.
+  feature.drills = {
+      {"queue_drill", 10, 1, [](Rng&, Swarm& swarm) { swarm.drills.emplace("c_api_drill"); },
+       run_queue_drill},
+      {"c_api_drill", 0, 1, nullptr, run_c_api_drill},
+  };
   return feature;
 }
 

@@ -186,6 +186,32 @@ Outcome PlainSession::describe(const std::string& sql) {
   return {.status = Outcome::Status::ok, .columns = std::move(text)};
 }
 
+std::vector<PlainSession::Origin> PlainSession::origins(const std::string& sql) {
+  sqlite3_stmt* prepared = nullptr;
+  sqlite3_prepare_v2(sqlite_.handle(), sql.c_str(), -1, &prepared, nullptr);
+  const OwnedStatement owned(prepared, &sqlite3_finalize);
+  const auto or_null = [](const char* name) { return name == nullptr ? "null" : name; };
+  std::vector<Origin> all;
+  all.reserve(static_cast<std::size_t>(sqlite3_column_count(prepared)));
+  for (int i = 0; i < sqlite3_column_count(prepared); ++i)
+    all.push_back({.database = or_null(sqlite3_column_database_name(prepared, i)),
+                   .table = or_null(sqlite3_column_table_name(prepared, i)),
+                   .column = or_null(sqlite3_column_origin_name(prepared, i))});
+  return all;
+}
+
+int PlainSession::extended_code() const {
+  return sqlite3_extended_errcode(sqlite_.handle());
+}
+
+std::int64_t PlainSession::changes() const {
+  return sqlite3_changes64(sqlite_.handle());
+}
+
+std::int64_t PlainSession::total_changes() const {
+  return sqlite3_total_changes64(sqlite_.handle());
+}
+
 bool PlainSession::is_autocommit() {
   return sqlite3_get_autocommit(sqlite_.handle()) != 0;
 }

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "sim/clients/hrana/call.h"
 #include "sim/oracles/plain_sqlite.h"
@@ -14,6 +15,13 @@ namespace lockstep::sim::hrana {
 
 class PlainSession {
  public:
+  // Each name is "null" for an expression.
+  struct Origin {
+    std::string database;
+    std::string table;
+    std::string column;
+  };
+
   // The main database is empty at first. `foreign_keys` is the cluster's setting.
   explicit PlainSession(bool foreign_keys);
 
@@ -31,6 +39,12 @@ class PlainSession {
   // An error has no message if SQLite itself has none for it.
   Outcome run(const Statement& statement, const KeyChoice& choice = {});
   Outcome describe(const std::string& sql);
+  // One for each column of the statement, and none if it cannot be prepared.
+  [[nodiscard]] std::vector<Origin> origins(const std::string& sql);
+  // The extended result code of the statement that has just failed in SQLite.
+  [[nodiscard]] int extended_code() const;
+  [[nodiscard]] std::int64_t changes() const;
+  [[nodiscard]] std::int64_t total_changes() const;
   [[nodiscard]] bool is_autocommit();
   // Does nothing outside a transaction.
   void roll_back();
