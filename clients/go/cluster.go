@@ -83,7 +83,7 @@ func newCluster(config Config) *cluster {
 	for _, address := range config.Addresses {
 		n := &node{address: address, timeout: config.NodeTimeout}
 		n.checking, n.recent = make(chan struct{}, 1), map[string]healthCheck{}
-		n.headers = " HTTP/1.1\r\nHost: " + address + "\r\nX-Lockstep-Options: identity, writer, bytes, loss, parts, index, resume"
+		n.headers = " HTTP/1.1\r\nHost: " + address + "\r\nX-Lockstep-Options: identity, writer, bytes, loss, parts, index, resume, c-api"
 		if config.User != "" {
 			n.headers += "\r\nAuthorization: Basic " + base64.StdEncoding.EncodeToString([]byte(config.User+":"+config.Password))
 		}

@@ -305,6 +305,8 @@ func readError(r *jsonReader) *Error {
 			failure.Message = string(r.text())
 		case string(key) == "code":
 			failure.Code = string(r.text())
+		case string(key) == "extended_code":
+			failure.extendedCode, _ = strconv.ParseInt(string(r.literal()), 10, 64) // It is 0 if it is no number.
 		default:
 			r.skip()
 		}

@@ -45,6 +45,21 @@ const (
 	codeWrongCluster = "WRONG_CLUSTER"
 )
 
+const (
+	sqliteConstraint        = 19
+	sqliteConstraintTrigger = 1811
+)
+
+// constraintKinds is keyed by SQLite's extended result code.
+var constraintKinds = map[int64]error{
+	275:  ErrCheck,
+	787:  ErrForeignKey,
+	1299: ErrNotNull,
+	1555: ErrUnique, // A primary key.
+	2067: ErrUnique,
+	2579: ErrUnique, // A rowid.
+}
+
 // These are values of X-Lockstep-Reason. Any other means that an operator or a limit was the cause.
 const (
 	reasonFault      = "fault"
@@ -71,6 +86,7 @@ type Error struct {
 	Message string
 
 	cause        error
+	extendedCode int64  // SQLite's extended result code, which release 0.5.0 does not send.
 	isUnsent     bool   // The request has not been executed by any node.
 	isFinal      bool   // The request must not be sent again.
 	isStreamLost bool   // The node has said that the stream was lost with its owner.
@@ -100,9 +116,19 @@ func (e *Error) Is(target error) bool {
 	case ErrConstraint:
 		return e.Code == "SQLITE_CONSTRAINT"
 	case ErrUnique, ErrForeignKey, ErrNotNull, ErrCheck:
-		return e.Is(ErrConstraint) && strings.HasPrefix(e.Message, target.Error())
+		return e.Is(ErrConstraint) && e.isConstraintOfKind(target)
 	}
 	return false
+}
+
+func (e *Error) isConstraintOfKind(kind error) bool {
+	switch e.extendedCode {
+	case 0, sqliteConstraint: // Some virtual tables give only the primary code.
+		return strings.HasPrefix(e.Message, kind.Error())
+	case sqliteConstraintTrigger: // SQLite runs the action RESTRICT as a trigger.
+		return kind == ErrForeignKey && e.Message == kind.Error()
+	}
+	return constraintKinds[e.extendedCode] == kind
 }
 
 // isRollback reports that the server has rolled the transaction back.

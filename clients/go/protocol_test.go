@@ -148,3 +148,12 @@ func TestLateResponseDoesNotRestoreALostPosition(t *testing.T) {
 	expect("a", "")
 	expect("b", "")
 }
+
+func TestMessageTellsTheConstraintOnlyWithoutAnExtendedCode(t *testing.T) {
+	for member, isUnique := range map[string]bool{``: true, `,"extended_code":2579`: true, `,"extended_code":1811`: false} {
+		body := `{"code":"SQLITE_CONSTRAINT","message":"UNIQUE constraint failed: t.v"` + member + `}`
+		if readError(&jsonReader{data: []byte(body)}).Is(ErrUnique) != isUnique {
+			t.Errorf("%s is wrongly compared with ErrUnique", body)
+		}
+	}
+}

@@ -80,12 +80,17 @@ _NUMBERS = {f"SQLITE_{name}": number for number, name in enumerate(
     "CANTOPEN PROTOCOL EMPTY SCHEMA TOOBIG CONSTRAINT MISMATCH MISUSE NOLFS AUTH FORMAT RANGE "
     "NOTADB".split(), 1)} | {"SQLITE_BUSY_SNAPSHOT": 517}
 
-# The protocol carries only primary result codes, so the message tells the kind of constraint.
-_CONSTRAINTS = (("UNIQUE constraint failed", "SQLITE_CONSTRAINT_UNIQUE", 2067),
-                ("NOT NULL constraint failed", "SQLITE_CONSTRAINT_NOTNULL", 1299),
-                ("FOREIGN KEY constraint failed", "SQLITE_CONSTRAINT_FOREIGNKEY", 787),
-                ("CHECK constraint failed", "SQLITE_CONSTRAINT_CHECK", 275),
-                ("cannot store ", "SQLITE_CONSTRAINT_DATATYPE", 3091))
+_CONSTRAINT_NAMES = {19 + 256 * number: f"SQLITE_CONSTRAINT_{name}" for number, name in enumerate(
+    "CHECK COMMITHOOK FOREIGNKEY FUNCTION NOTNULL PRIMARYKEY TRIGGER UNIQUE VTAB ROWID PINNED "
+    "DATATYPE".split(), 1)}
+_NUMBERS |= {name: number for number, name in _CONSTRAINT_NAMES.items()}
+
+_FOREIGN_KEY_FAILED = "FOREIGN KEY constraint failed"
+_CONSTRAINT_MESSAGES = {"UNIQUE constraint failed": "SQLITE_CONSTRAINT_UNIQUE",
+                        "NOT NULL constraint failed": "SQLITE_CONSTRAINT_NOTNULL",
+                        _FOREIGN_KEY_FAILED: "SQLITE_CONSTRAINT_FOREIGNKEY",
+                        "CHECK constraint failed": "SQLITE_CONSTRAINT_CHECK",
+                        "cannot store ": "SQLITE_CONSTRAINT_DATATYPE"}
 
 # The server's advice is for users of its protocol.
 _ADVICE = {
@@ -111,15 +116,24 @@ def is_conflict(error: BaseException | None) -> bool:
         "SQLITE_BUSY_SNAPSHOT", "TRANSACTION_TIMEOUT")
 
 
-def server_error(code: str, message: str, kind: type[Error] | None = None) -> Error:
+def _constraint_name(message: str, extended_code: int | None) -> str:
+    name = _CONSTRAINT_NAMES.get(extended_code or 0)
+    if name is None:  # Release 0.5.0 and some virtual tables give only the primary code.
+        return next((found for start, found in _CONSTRAINT_MESSAGES.items()
+                     if message.startswith(start)), "SQLITE_CONSTRAINT")
+    # Programs rely on the documented names of these two cases. SQLite runs RESTRICT as a trigger.
+    if name in ("SQLITE_CONSTRAINT_PRIMARYKEY", "SQLITE_CONSTRAINT_ROWID"):
+        return "SQLITE_CONSTRAINT_UNIQUE"
+    return "SQLITE_CONSTRAINT_FOREIGNKEY" if message == _FOREIGN_KEY_FAILED else name
+
+
+def server_error(code: str, message: str, kind: type[Error] | None = None,
+                 extended_code: int | None = None) -> Error:
     """Returns the exception for an error of the server. `kind` overrides its class."""
     chosen: type[Error] = _CLASSES.get(code, OperationalError) if kind is None else kind
     error = chosen(message.replace(*_ADVICE[code]) if code in _ADVICE else message)
     error.code = code
-    if code in _NUMBERS:
-        error.sqlite_errorname, error.sqlite_errorcode = code, _NUMBERS[code]
-    if code == "SQLITE_CONSTRAINT":
-        for start, name, number in _CONSTRAINTS:
-            if message.startswith(start):
-                error.sqlite_errorname, error.sqlite_errorcode = name, number
+    name = _constraint_name(message, extended_code) if code == "SQLITE_CONSTRAINT" else code
+    if name in _NUMBERS:
+        error.sqlite_errorname, error.sqlite_errorcode = name, _NUMBERS[name]
     return error

@@ -45,12 +45,13 @@ class Reply:
     """The results of the statements that succeeded, and the error that stopped the rest."""
 
     __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction",
-                 "used_writer", "is_stream_lost", "size", "reason", "is_replayed")
+                 "used_writer", "is_stream_lost", "size", "reason", "is_replayed", "extended_code")
 
     def __init__(self, code: str = "", message: str = "") -> None:
         self.baton: str | None = None
         self.results: list[Result] = []
         self.code, self.message = code, message
+        self.extended_code: int | None = None  # Release 0.5.0 does not tell.
         self.has_run = False  # If false, the request failed as a whole.
         self.in_transaction = False
         self.size = 0  # The bytes of the response's JSON.
@@ -97,6 +98,7 @@ def _parse(node: Node, response: Response) -> Reply:
             error = next((each for each in batch["step_errors"] if each is not None), None)
         if error is not None:
             reply.code, reply.message = error["code"], error["message"]
+            reply.extended_code = error.get("extended_code")
             reply.is_stream_lost = reply.code in _CODES_OF_LOSS or (
                 response.header("x-lockstep-stream") == "lost")
         elif response.parts:

@@ -334,7 +334,7 @@ class Stream:
         if code == "ALREADY_COMMITTED":
             message = f"the statement committed, but its result was lost: {message}"
         if code not in TRANSIENT_CODES:
-            return server_error(code, message)
+            return server_error(code, message, extended_code=reply.extended_code)
         # The server's text allows for a commit, but the client knows that there was none.
         if code == "BATON_REUSED" or (code == "OUTCOME_UNKNOWN" and reply.has_run):
             code = "TRANSACTION_ABORTED"

@@ -188,7 +188,10 @@ class Api(ClusterTest):
     def test_errors_name_the_constraint(self):
         connection = self.connect(isolation_level=None)
         connection.executescript(f"{TABLE}; {FAMILY}; PRAGMA foreign_keys = ON")
+        connection.execute("CREATE TRIGGER odd BEFORE INSERT ON t WHEN new.n = 7 "
+                           "BEGIN SELECT RAISE(ABORT, 'UNIQUE constraint failed'); END")
         for sql, kind in [("t(v) VALUES (1), (1)", "UNIQUE"), ("t(n) VALUES (NULL)", "NOTNULL"),
+                          ("t(id) VALUES (1), (1)", "UNIQUE"), ("t(n) VALUES (7)", "TRIGGER"),
                           ("t(n) VALUES (0)", "CHECK"), ("child VALUES (1)", "FOREIGNKEY")]:
             with self.assertRaises(lockstep.IntegrityError) as caught:
                 connection.execute(f"INSERT INTO {sql}")

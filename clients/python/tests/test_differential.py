@@ -43,7 +43,7 @@ class Session:
         return seen, step not in programs.CLOSING and self.connection.in_transaction
 
     def _describe(self, error):
-        """The server gives only primary codes, and other messages vary with SQLite's version."""
+        """A duplicate primary key has another extended code. Other messages vary by version."""
         if isinstance(error, self.module.IntegrityError):
             return "IntegrityError", str(error), error.sqlite_errorcode % 256
         return type(error).__name__

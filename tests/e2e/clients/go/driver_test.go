@@ -97,10 +97,11 @@ func TestSimParametersAndScripts(t *testing.T) {
 
 func TestSimConstraintKinds(t *testing.T) {
 	db := open(t, "_foreign_keys=1")
-	run(t, db, `CREATE TABLE kinds(id INTEGER PRIMARY KEY, u UNIQUE, n NOT NULL, c CHECK (c > 0), p REFERENCES kinds);
+	run(t, db, `CREATE TABLE kinds(id INTEGER PRIMARY KEY, u UNIQUE, n NOT NULL, c CHECK (c > 0), p REFERENCES kinds ON DELETE RESTRICT);
+		CREATE TRIGGER odd BEFORE INSERT ON kinds WHEN new.c = 7 BEGIN SELECT RAISE(ABORT, 'UNIQUE constraint failed'); END;
 		INSERT INTO kinds VALUES(1, 1, 1, 1, 1)`)
 	kinds := []error{lockstep.ErrUnique, lockstep.ErrNotNull, lockstep.ErrCheck, lockstep.ErrForeignKey, lockstep.ErrRetryable}
-	for values, wanted := range map[string]int{"1,2,1,1,1": 0, "2,1,1,1,1": 0, "2,2,NULL,1,1": 1, "2,2,1,0,1": 2, "2,2,1,1,9": 3} {
+	for values, wanted := range map[string]int{"1,2,1,1,1": 0, "2,1,1,1,1": 0, "2,2,NULL,1,1": 1, "2,2,1,0,1": 2, "2,2,1,1,9": 3, "2,2,1,7,1": -1} {
 		_, err := db.Exec("INSERT INTO kinds VALUES(" + values + ")")
 		is(t, err, lockstep.ErrConstraint)
 		for i, kind := range kinds {
@@ -109,6 +110,8 @@ func TestSimConstraintKinds(t *testing.T) {
 			}
 		}
 	}
+	run(t, db, "INSERT INTO kinds VALUES(2, 2, 1, 1, 1)")
+	is(t, errorOf(db.Exec("DELETE FROM kinds WHERE id = 1")), lockstep.ErrForeignKey)
 	var failure *lockstep.Error
 	if _, err := db.Exec("SELEC"); !errors.As(err, &failure) || failure.Code != "SQLITE_ERROR" {
 		t.Errorf("got %#v", err)
