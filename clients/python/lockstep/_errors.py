@@ -1,12 +1,28 @@
-"""The exceptions of DB-API 2.0, and how the server's error codes map to them."""
+"""The exceptions of DB-API 2.0, and how the server's error codes map to them.
+
+Each also derives from its namesake in sqlite3, so that handlers for that module catch it.
+"""
 from __future__ import annotations
 
+import re
 
-class Warning(Exception):
+try:
+    import sqlite3 as _standard
+except ImportError:
+    class _NoSqlite:
+        """Stands in for the module in a Python that was built without it."""
+
+        def __getattr__(self, name: str) -> type[Exception]:
+            return Exception
+
+    _standard = _NoSqlite()  # type: ignore[assignment]
+
+
+class Warning(_standard.Warning):
     """Required by DB-API 2.0. It is never raised."""
 
 
-class Error(Exception):
+class Error(_standard.Error):
     """The base class of all errors.
 
     `code` is the server's error code, if the error came from the server. `sqlite_errorname` and
@@ -18,35 +34,35 @@ class Error(Exception):
     sqlite_errorcode: int | None = None
 
 
-class InterfaceError(Error):
+class InterfaceError(Error, _standard.InterfaceError):
     """The client was given invalid options."""
 
 
-class DatabaseError(Error):
+class DatabaseError(Error, _standard.DatabaseError):
     """The base class of errors that concern the database."""
 
 
-class DataError(DatabaseError):
+class DataError(DatabaseError, _standard.DataError):
     """A value or request is too large."""
 
 
-class OperationalError(DatabaseError):
+class OperationalError(DatabaseError, _standard.OperationalError):
     """A statement failed, or the cluster could not be used."""
 
 
-class IntegrityError(DatabaseError):
+class IntegrityError(DatabaseError, _standard.IntegrityError):
     """A constraint failed."""
 
 
-class InternalError(DatabaseError):
+class InternalError(DatabaseError, _standard.InternalError):
     """SQLite reported an internal error."""
 
 
-class ProgrammingError(DatabaseError):
+class ProgrammingError(DatabaseError, _standard.ProgrammingError):
     """The API was misused, for example with the wrong number of parameters."""
 
 
-class NotSupportedError(DatabaseError):
+class NotSupportedError(DatabaseError, _standard.NotSupportedError):
     """The feature needs a SQLite inside the application's process."""
 
 
@@ -56,6 +72,10 @@ class RetryableError(OperationalError):
 
 class OutcomeUnknownError(OperationalError):
     """A commit may or may not take effect. Running it again could apply it twice."""
+
+    def __init__(self, *args: object) -> None:
+        super().__init__(*(_without_retry_words(each) if isinstance(each, str) else each
+                           for each in args))
 
 
 class PositionLostError(OperationalError):
@@ -98,6 +118,14 @@ _ADVICE = {
                      "check the connection's user and password"),
     "SQLITE_MISUSE": ("send them one by one, or as a sequence",
                       "you can only execute one statement at a time, except with executescript()")}
+
+
+def _without_retry_words(message: str) -> str:
+    """Programs for sqlite3 repeat a write whose OperationalError says "locked" or "busy"."""
+    for pattern, replacement in (("sqlite_busy_snapshot", "conflict"),
+                                 ("(sqlite_)?busy", "overloaded"), ("(sqlite_|b)?locked", "held")):
+        message = re.sub(pattern, replacement, message, flags=re.IGNORECASE)
+    return message
 
 
 def unwrap(error: BaseException | None) -> Error | None:

@@ -37,7 +37,7 @@ class Session:
             seen = repr(eval(step, self._names))
         except Exception as error:
             # sqlite3 can wrap an error in binding a parameter in the connection's previous error.
-            is_wrapped = isinstance(error, sqlite3.Error) and isinstance(
+            is_wrapped = type(error).__module__ == "sqlite3" and isinstance(
                 error.__context__, (sqlite3.ProgrammingError, OverflowError, UnicodeError))
             seen = self._describe(error.__context__ if is_wrapped else error)
         return seen, step not in programs.CLOSING and self.connection.in_transaction
