@@ -2,6 +2,7 @@
 import {oneLine} from './format.js';
 import {parseJson} from './json.js';
 import {effectOf} from './sql.js';
+import {InvalidText, decodeValue} from './values.js';
 
 /** @typedef {null | boolean | number | string | number[] | import('./json.js').ExactNumber} Value */
 /**
@@ -128,7 +129,7 @@ export async function* piecesOf(response) {
  */
 export async function runSql(endpoint, statements, parameters = {}, signal) {
   // A write gets a commit of its own, so that it can be undone without the writes of others.
-  const headers = new Headers({'Content-Type': 'application/json', 'X-Lockstep-Options': 'own-commit'});
+  const headers = new Headers({'Content-Type': 'application/json', 'X-Lockstep-Options': 'own-commit, stored-values'});
   // A browser repeats a POST by itself if a reused connection breaks. The key makes that harmless.
   // Reads get no key, because a request with a key goes through the log whatever its read level.
   if (endpoint !== 'query' && statements.some(statement => effectOf(statement) === 'write')) {
@@ -152,6 +153,9 @@ export async function runSql(endpoint, statements, parameters = {}, signal) {
     const last = parsed.results[parsed.results.length - 1];
     (last && last.values ? last.values : parsed.results).pop();
   }
+  for (const result of parsed.results) {
+    if (result.values) result.values = result.values.map(row => row.map(decodeValue));
+  }
   return parsed;
 }
 
@@ -166,7 +170,9 @@ export async function rowsOf(endpoint, statements, parameters = {}, signal) {
   const {results, error, truncated} = await runSql(endpoint, statements, parameters, signal);
   const failure = error || results.map(result => result.error).find(Boolean);
   if (failure || truncated) throw new Error(failure || 'The result is too large to show.');
-  return results.map(result => result.values || []);
+  /** @param {Value} value */
+  const readable = value => value instanceof InvalidText ? new TextDecoder().decode(Uint8Array.from(value)) : value;
+  return results.map(result => (result.values || []).map(row => row.map(readable)));
 }
 
 /**

@@ -1,4 +1,5 @@
 // Turns a result into the text of a CSV or JSON file.
+import {InvalidText} from './values.js';
 
 /** @typedef {import('./api.js').Value} Value */
 
@@ -7,10 +8,13 @@
 const FORMULA = /^[\t\r\n]|^[\s\x00-\x1f]*[=+\-@＝＋－＠]/;
 
 /**
- * Returns a BLOB as a SQL literal.
+ * Returns a BLOB, or a text that is not UTF-8, as SQL.
  * @param {number[]} bytes
  */
-export const blobLiteral = bytes => `x'${bytes.map(byte => byte.toString(16).padStart(2, '0')).join('')}'`;
+export function blobLiteral(bytes) {
+  const literal = `x'${bytes.map(byte => byte.toString(16).padStart(2, '0')).join('')}'`;
+  return bytes instanceof InvalidText ? `CAST(${literal} AS TEXT)` : literal;
+}
 
 /** @param {Value} value */
 function csvField(value) {
@@ -30,13 +34,16 @@ export function toCsv(columns, rows) {
 }
 
 /**
- * Keeps every value as the API returned it.
+ * Keeps every value exactly. A BLOB is an array of bytes, and a text that is not UTF-8 is {"text": BYTES}.
  * @param {string[]} columns
  * @param {Value[][]} rows
  */
 export function toJson(columns, rows) {
   /** @param {Value} value */
-  const field = value => typeof value === 'string' || Array.isArray(value) ? JSON.stringify(value) : String(value);
+  function field(value) {
+    if (typeof value !== 'string' && !Array.isArray(value)) return String(value);
+    return JSON.stringify(value instanceof InvalidText ? {text: value} : value);
+  }
   const lines = rows.map(row => `[${row.map(field).join(',')}]`);
   return `{"columns":${JSON.stringify(columns)},"values":[\n${lines.join(',\n')}\n]}\n`;
 }

@@ -5,7 +5,7 @@ import {createEditor} from './editor.js';
 import {count, duration, oneLine, plural, size, visible} from './format.js';
 import {grid} from './grid.js';
 import {createHistory} from './history.js';
-import {effectOf, splitStatements} from './sql.js';
+import {countsRows, effectOf, splitStatements} from './sql.js';
 import {remembered} from './storage.js';
 
 /** Of a longer script, only the failures and the last results are shown, up to this many each. */
@@ -26,11 +26,11 @@ export function openInEditor(sql) {
   else textToRun = sql;
 }
 
-/** @param {import('./api.js').Result} result */
-function outcome(result) {
+/** @param {string} statement @param {import('./api.js').Result} result */
+function outcome(statement, result) {
   if (result.error) return notice('bad', visible(result.error));
   if (result.columns) return grid(result);
-  if (!result.rows_affected) return div('muted', 'Done.');
+  if (!result.rows_affected || !countsRows(statement)) return div('muted', 'Done.');
   return div('muted', `${plural(result.rows_affected, 'row')} changed.`);
 }
 
@@ -49,7 +49,7 @@ function resultCards(statements, {results, error, truncated}, isTransaction) {
     chosen.size < results.length && notice('plain', `Showing ${chosen.size} of ${plural(results.length, 'result')}.`),
     ...numbered.filter(each => chosen.has(each)).map(({result, i}) => div('card stack result',
       statements.length > 1 && h('code', {class: 'clip muted'}, `${i + 1}. ${oneLine(statements[i] || '')}`),
-      outcome(result))),
+      outcome(statements[i] || '', result))),
   ];
 }
 

@@ -76,6 +76,13 @@ export function effectOf(statement) {
   return ['select', 'values', 'with'].includes(words[0]) && !changes ? 'read' : 'write';
 }
 
+/**
+ * Whether SQLite counts the rows that the statement changes. After any other statement, the count
+ * is left over from an earlier write.
+ * @param {string} statement One of splitStatements().
+ */
+export const countsRows = statement => /^(insert|replace|update|delete|with)\b/i.test(statement);
+
 /** @param {string} name */
 export const quoteName = name => `"${name.replace(/"/g, '""')}"`;
 
