@@ -1,7 +1,10 @@
 """Cursor and Row, which behave like those of the sqlite3 module."""
 from __future__ import annotations
 
+import contextlib
+import functools
 import itertools
+import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Optional, TypeVar
 
@@ -95,7 +98,10 @@ class Cursor:
         except BaseException:
             self._rows = itertools.chain([cells], self._rows)
             raise
-        return self.row_factory(self, row) if self.row_factory else row
+        factory = self.row_factory
+        if not factory:
+            return row
+        return factory(_sqlite3_cursor(self.description) if _is_sqlite3_row(factory) else self, row)
 
     def _decode(self, cells: Cells) -> tuple[Any, ...]:
         text_factory = self.connection.text_factory
@@ -209,6 +215,20 @@ class Cursor:
 
     def setoutputsize(self, size: object, column: object = None, /) -> None:
         """Does nothing, as DB-API 2.0 allows."""
+
+
+def _is_sqlite3_row(factory: object) -> bool:
+    """A program that has this class has imported its module, which some Pythons lack."""
+    module = sys.modules.get("_sqlite3")
+    return module is not None and isinstance(factory, type) and issubclass(factory, module.Row)
+
+
+@functools.lru_cache(maxsize=256)
+def _sqlite3_cursor(description: Description) -> Any:
+    """sqlite3.Row accepts only a cursor of its own module, and reads only the description."""
+    columns = ", ".join('0 AS "' + name.replace('"', '""') + '"' for name, *_ in description)
+    with contextlib.closing(sys.modules["_sqlite3"].connect(":memory:")) as connection:
+        return connection.execute(f"SELECT {columns} WHERE 0")
 
 
 def _refuse_own_rows() -> Cells:

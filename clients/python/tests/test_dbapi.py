@@ -159,6 +159,19 @@ class LikeSqlite(ClusterTest):
 
 
 class Api(ClusterTest):
+    def test_the_row_of_sqlite3_and_its_subclasses_are_row_factories(self):
+        class Record(sqlite3.Row):
+            def __getattr__(self, name):
+                return self[name]
+        local, remote = sqlite3.connect(":memory:"), self.connect()
+        self.closers.append(local.close)
+        for factory in sqlite3.Row, Record:
+            local.row_factory = remote.row_factory = factory
+            for sql in 'SELECT 1 AS One, 2 AS "é "" [x]", 3 AS one, 4 AS "", 5 + 5', "SELECT 1 one":
+                row, expected = remote.execute(sql).fetchone(), local.execute(sql).fetchone()
+                self.assertEqual((type(row), row, dict(row)), (factory, expected, dict(expected)))
+        self.assertEqual(row.ONE, 1)
+
     def test_cursor_and_factories(self):
         connection = self.connect()
         cursor = connection.execute("VALUES (1), (2), (3), (4), (5)")

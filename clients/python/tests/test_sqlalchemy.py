@@ -12,6 +12,8 @@ from alembic.operations import Operations
 from sqlalchemy import orm
 
 import lockstep
+from lockstep._hrana import Reply
+from lockstep._stream import Stream
 from lockstep.sqlalchemy import run_transaction
 from nested_blocks import Failed, Program
 from support import HAS_FAULTS, OPTIONS, URLS, USER_TABLES, ClusterTest
@@ -277,6 +279,26 @@ class Contention(EngineTest):
 
     def add_elsewhere(self):
         self.other.execute("UPDATE account SET balance = balance + 100")
+
+    def test_a_long_lived_session_sees_new_rows_only_at_read_committed(self):
+        for options, expected in ({}, 0), ({"query": self.READ_COMMITTED}, 100):
+            with self.accounts(**options)() as session:
+                session.scalar(sa.select(Account.balance))
+                self.add_elsewhere()
+                self.assertEqual(session.scalar(sa.select(Account.balance)), expected)
+
+    def test_the_idle_timeout_names_read_committed_if_the_session_has_only_read(self):
+        read = sa.select(Account.balance)
+        for code in "TRANSACTION_TIMEOUT", "STREAM_EXPIRED":
+            for first in read, read.with_for_update(), sa.update(Account).values(name="ada"):
+                with self.accounts()() as session:
+                    session.execute(first)
+                    # The server sends these after one and ten minutes, which no flag shortens.
+                    reply = Reply(code, "it was idle")
+                    with mock.patch.object(Stream, "_run", return_value=reply):
+                        with self.assertRaises(sa.exc.OperationalError) as raised:
+                            session.execute(read)
+                self.assertEqual(self.READ_COMMITTED in str(raised.exception), first is read)
 
     def test_read_committed_begins_at_the_first_write_and_the_conflict_names_it(self):
         def rename(maker):

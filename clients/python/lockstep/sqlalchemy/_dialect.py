@@ -23,12 +23,14 @@ import lockstep
 
 from .._sql import Sql, parse
 from . import _batch_mode, _checks, _rebuild
-from ._explicit_begin import is_explicit_begin
+from ._explicit_begin import callers_in_sqlalchemy, is_explicit_begin
 from ._url import LEVELS, parse_url
 
 _CONFLICT_ADVICE = (". Use lockstep.sqlalchemy.run_transaction(), or add "
                     "isolation_level=READ_COMMITTED to the URL so that a transaction begins at "
                     "its first write")
+_IDLE_ADVICE = (". If the application keeps a session open between requests, add "
+                "isolation_level=READ_COMMITTED to the URL so that reads begin no transaction")
 
 
 @dataclass
@@ -71,15 +73,19 @@ def _keep_writes_of_reads(connection: lockstep.Connection) -> None:
 
 @contextlib.contextmanager
 def _advising(connection: lockstep.Connection) -> Iterator[None]:
-    """Names the remedy if a transaction's first write conflicts with its earlier reads."""
+    """Names the remedy if a transaction that has only read has a conflict or was idle too long."""
     has_only_read = connection.in_transaction and connection._stream.can_restart
+    has_locked = connection._stream.holds_writer
     try:
         yield
     except lockstep.RetryableError as error:
         state = _unwrap(connection)[1]
-        if has_only_read and error.code == "SQLITE_BUSY_SNAPSHOT" and not (
-                state.is_retried or state.level == "READ COMMITTED"):
-            error.args = (f"{error}{_CONFLICT_ADVICE}",)
+        if has_only_read and not (state.is_retried or state.level == "READ COMMITTED"):
+            if error.code == "SQLITE_BUSY_SNAPSHOT":
+                error.args = (f"{error}{_CONFLICT_ADVICE}",)
+            # The server closes an idle stream some time after it has ended its transaction.
+            elif error.code in ("TRANSACTION_TIMEOUT", "STREAM_EXPIRED") and not has_locked:
+                error.args = (f"{error}{_IDLE_ADVICE}",)
         raise
 
 
@@ -104,6 +110,18 @@ class LockstepDialect(SQLiteDialect_pysqlite):
         return lockstep
 
     dbapi = import_dbapi  # This is the method's name in SQLAlchemy 1.4.
+
+    @classmethod
+    def get_async_dialect_cls(cls, url: Any) -> type[LockstepDialect]:
+        from .aio import AsyncLockstepDialect  # Only this dialect needs greenlet.
+        return cls if cls.is_async else AsyncLockstepDialect
+
+    @classmethod
+    def get_dialect_cls(cls, url: Any) -> type[LockstepDialect]:
+        """SQLAlchemy 1.4 calls this for both kinds of engine, with the same argument."""
+        if any(frame.f_code.co_name == "create_async_engine" for frame in callers_in_sqlalchemy()):
+            return cls.get_async_dialect_cls(url)
+        return cls
 
     @classmethod
     def get_pool_class(cls, url: Any) -> Any:

@@ -21,7 +21,7 @@ _IMPLICIT_CALLERS = {"_autobegin": "self", "_connection_for_bind": "conn"}
 _explicit: weakref.WeakSet[Any] = weakref.WeakSet()  # It holds transactions of sessions.
 
 
-def _callers_in_sqlalchemy() -> Iterator[FrameType]:
+def callers_in_sqlalchemy() -> Iterator[FrameType]:
     """Yields the innermost run of SQLAlchemy's frames, which ends at the application's call."""
     frame, has_entered = inspect.currentframe(), False
     while frame:
@@ -53,7 +53,7 @@ def _note_session_begin(session: Session, transaction: Any) -> None:
     if transaction.parent is None and any(
             frame.f_code.co_name == "begin"
             and not (frame.f_locals.get("nested") or frame.f_locals.get("_subtrans"))
-            for frame in _callers_in_sqlalchemy()):
+            for frame in callers_in_sqlalchemy()):
         _explicit.add(transaction)
 
 

@@ -1,4 +1,4 @@
-"""The dialect for create_async_engine(), for URLs such as lockstep+aio://db1,db2,db3/.
+"""The dialect for create_async_engine(), for the schemes lockstep and lockstep+aio.
 
 It is the blocking dialect, whose calls run on a thread of their connection. A cancellation has the
 effects that lockstep.aio describes, and SQLAlchemy then discards the connection.
