@@ -135,7 +135,8 @@ void Runner::run(const Statement& statement) {
   const bool open = transaction_.has_value();
   const bool is_typed = session_.settings.interactive && session_.place.empty();
   const std::vector<std::string_view> tokens = first_tokens(statement.sql);
-  if (internal_tables_.is_created_by(tokens) && !is_typed) return;
+  const auto run_instead = [&](const std::string& sql) { run({sql, statement.line}); };
+  if (!is_typed && internal_tables_.replace(statement.sql, tokens, run_instead)) return;
   if (!in_transaction() && tokens.size() > 3 && same_word(tokens[1], "defer_foreign_keys"))
     session_.note(
         "Warning: PRAGMA defer_foreign_keys has no effect outside a transaction. Load an export "

@@ -20,7 +20,7 @@ void DeferredKeys::add(const ScriptStatement& statement) {
       needs_transaction_ = false;
     return;
   }
-  is_first_ = false;
+  if (!statement.has(0, "pragma") || statement.has(1, "foreign_keys")) is_first_ = false;
   if (is_among(0, {"begin", "savepoint", "vacuum", "attach"}) || statement.has(1, "foreign_keys"))
     needs_transaction_ = false;
   if (!needs_transaction_ || !is_export_) return;

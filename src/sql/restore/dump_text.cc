@@ -6,7 +6,6 @@
 
 #include "sql/util/nesting.h"
 #include "sql/util/schema_text.h"
-#include "sql/util/sql_text.h"
 #include "sql/util/tokens.h"
 
 namespace lockstep::sql {
@@ -69,6 +68,18 @@ bool empties_sequence(const ScriptStatement& statement) {
          statement.first[3].empty();
 }
 
+// Stops before the values of an INSERT, which may be long.
+std::array<std::string_view, InternalTables::kTokens> leading_tokens(
+    const ScriptStatement& statement) {
+  std::array<std::string_view, InternalTables::kTokens> first;
+  Tokens tokens(statement.text);
+  for (std::string_view& token : first) {
+    token = tokens.next();
+    if (token == "(") break;
+  }
+  return first;
+}
+
 std::string with_lf(std::string_view text) {
   std::string out;
   out.reserve(text.size());
@@ -117,12 +128,14 @@ Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_
   StatementReader reader(file);
   CompletenessCheck completeness;
   DumpFacts facts;
-  for (bool is_first = true; keep_going(); is_first = false) {
+  InternalTables internal_tables;
+  while (keep_going()) {
     TRY_ASSIGN(const auto statement, reader.next());
     if (!statement) {
       TRY(completeness.finish());
       facts.is_dump = reader.decoder().is_dump();
       facts.was_converted_to_crlf = reader.decoder().was_converted_to_crlf();
+      facts.filled_virtual_tables = internal_tables.filled_virtual_tables();
       return facts;
     }
     if (const auto deep = find_too_deep(statement->text, kAdmittedNesting))
@@ -131,27 +144,35 @@ Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_
                                      ". Nothing was executed");
     completeness.add(*statement, reader.line());
     facts.deferred_keys.add(*statement);
-    if (is_first) facts.starts_with_disallowed_pragma = is_disallowed_pragma(statement->text);
+    internal_tables.replace(statement->text, leading_tokens(*statement), [](const auto&) {});
     facts.edits_schema = facts.edits_schema || statement->edits_schema();
   }
   return fail(Errc::cancelled, "the load was interrupted");
 }
 
 bool DumpReader::is_skipped(const ScriptStatement& statement) {
-  const bool creates = statement.has(0, "create");
-  if (creates && has_word(statement.text, "autoincrement")) has_autoincrement_ = true;
-  if (statement.inserts_into("sqlite_stat1") || statement.inserts_into("sqlite_stat4")) {
-    owes_analyze_ = true;
+  if (statement.has(0, "create") && has_word(statement.text, "autoincrement"))
+    has_autoincrement_ = true;
+  if ((statement.has(0, "pragma") && statement.has(1, "writable_schema")) ||
+      (empties_sequence(statement) && !has_autoincrement_ && facts_.is_dump))
+    return true;
+  const auto tokens = leading_tokens(statement);
+  if (const TableAction action = TableAction::of(tokens); action.is_on_statistics()) {
+    if (action.verb == TableAction::Verb::insert) owes_analyze_ = true;
     return true;
   }
-  if (creates) {
-    std::array<std::string_view, InternalTables::kTokens> first;
-    Tokens tokens(statement.text);
-    for (std::string_view& token : first) token = tokens.next();
-    return internal_tables_.is_created_by(first);
+  return internal_tables_.replace(statement.text, tokens,
+                                  [this](const std::string& sql) { replacements_.push_back(sql); });
+}
+
+Status DumpReader::advance() {
+  while (replacements_.empty()) {
+    TRY_ASSIGN(current_, reader_.next());
+    if (!current_ || !is_skipped(*current_)) return {};
   }
-  return (statement.has(0, "pragma") && statement.has(1, "writable_schema")) ||
-         (empties_sequence(statement) && !has_autoincrement_ && facts_.is_dump);
+  rewrite(std::move(replacements_.front()));
+  replacements_.pop_front();
+  return {};
 }
 
 void DumpReader::rewrite(std::string text) {
@@ -160,10 +181,8 @@ void DumpReader::rewrite(std::string text) {
 }
 
 Result<std::optional<ScriptStatement>> DumpReader::next() {
-  for (current_ = std::exchange(held_back_, std::nullopt); !current_ || is_skipped(*current_);) {
-    TRY_ASSIGN(current_, reader_.next());
-    if (!current_) break;
-  }
+  current_ = std::exchange(held_back_, std::nullopt);
+  if (!current_) TRY(advance());
   if ((!current_ || ends_with_commit(*current_)) && std::exchange(owes_analyze_, false)) {
     held_back_ = current_;
     rewrite("ANALYZE;");

@@ -2,6 +2,7 @@
 // refuse it before anything runs, and once to get statements that a request may execute.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <optional>
 #include <string>
@@ -17,7 +18,8 @@ struct DumpFacts {
   bool was_converted_to_crlf = false;
   // It creates virtual tables by inserting into the schema table, which no request may do.
   bool edits_schema = false;
-  bool starts_with_disallowed_pragma = false;
+  // It inserts into the shadow tables of these virtual tables, which no request may do either.
+  InternalTables::Names filled_virtual_tables = {};
   DeferredKeys deferred_keys = {};
 };
 
@@ -27,15 +29,16 @@ struct DumpFacts {
 Result<DumpFacts> check_dump(env::File& file, const std::function<bool()>& keep_going);
 
 // Returns the statements of a checked file, with these changes:
-// - Rows of sqlite_stat1 and sqlite_stat4 give way to one ANALYZE.
-// - `PRAGMA writable_schema` is left out, and so is the creation of the tables that SQLite makes
-// itself.
+// - Statements for the statistics tables are left out, and their rows give way to one ANALYZE.
+// - `PRAGMA writable_schema` is left out.
+// - Statements for other internal tables are replaced as InternalTables decides.
 // - unistr('...'), which sqlite3 3.50 and later writes, becomes a plain literal.
 // - A dump that was converted to CRLF gets its line ends back.
 class DumpReader {
  public:
   // `file` outlives it.
-  DumpReader(env::File& file, const DumpFacts& facts) : reader_(file), facts_(facts) {}
+  DumpReader(env::File& file, const DumpFacts& facts)
+      : reader_(file), facts_(facts), internal_tables_(facts.filled_virtual_tables) {}
   DumpReader(const DumpReader&) = delete;
   DumpReader& operator=(const DumpReader&) = delete;
 
@@ -45,8 +48,10 @@ class DumpReader {
   [[nodiscard]] const std::optional<ScriptStatement>& current() const { return current_; }
   [[nodiscard]] std::string place() const;
   [[nodiscard]] std::uint64_t line() const { return reader_.line(); }
+  [[nodiscard]] bool fills_shadow_tables() const { return !facts_.filled_virtual_tables.empty(); }
 
  private:
+  Status advance();
   bool is_skipped(const ScriptStatement& statement);
   void rewrite(std::string text);
 
@@ -55,6 +60,7 @@ class DumpReader {
   std::optional<ScriptStatement> current_;
   std::optional<ScriptStatement> held_back_;  // The COMMIT that ANALYZE was put before.
   std::string rewritten_;
+  std::deque<std::string> replacements_;  // What remains to run in place of one statement.
   InternalTables internal_tables_;
   bool owes_analyze_ = false;
   bool has_autoincrement_ = false;

@@ -101,11 +101,11 @@ class ScratchDatabase {
   }
 
   Status run_all(DumpReader& script) {
-    bool edited_schema = false;
+    bool copied_indexes = script.fills_shadow_tables();
     for (;;) {
       TRY_ASSIGN(const auto statement, script.next());
       if (!statement) break;
-      edited_schema = edited_schema || statement->edits_schema();
+      copied_indexes = copied_indexes || statement->edits_schema();
       if (const std::string error = run(*statement); !error.empty())
         return fail(Errc::invalid, error + " (" + script.place() + ')');
     }
@@ -113,7 +113,7 @@ class ScratchDatabase {
       return fail(Errc::invalid, "the SQL text leaves a transaction open; nothing was loaded");
     if (const std::string why = schema_objection(db()); !why.empty())
       return fail(Errc::invalid, "cannot load the SQL text: " + why);
-    return edited_schema ? rebuild_external_indexes() : Status();
+    return copied_indexes ? rebuild_external_indexes() : Status();
   }
 
   // Runs one statement with a request's permissions. Returns its error, or "".

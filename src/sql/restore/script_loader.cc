@@ -108,8 +108,8 @@ Result<CommandResult> run_through_scratch(const LoadContext& context, RequestRun
 Result<CommandResult> run_script(const LoadContext& context, RequestRunner& runner,
                                  env::File& text) {
   TRY_ASSIGN(const DumpFacts facts, check_script(context, text));
-  if (facts.edits_schema) return run_through_scratch(context, runner, text, facts);
-  if (facts.starts_with_disallowed_pragma) return whole_error("disallowed pragma");
+  if (facts.edits_schema || !facts.filled_virtual_tables.empty())
+    return run_through_scratch(context, runner, text, facts);
   DumpReader reader(text, facts);
   ScriptRun run(context, reader, facts.deferred_keys);
   TRY_ASSIGN(CommandResult result, run_statements(context, runner, run));

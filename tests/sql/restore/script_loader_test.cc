@@ -130,6 +130,7 @@ CREATE TABLE last(v);)";
 
 TEST(ScriptLoader, an_export_that_defers_its_keys_loads_whole_or_not_at_all) {
   const std::string text =
+      "PRAGMA journal_mode=WAL;\n"
       "PRAGMA defer_foreign_keys=TRUE;\nCREATE TABLE child(p REFERENCES parent(id));\n"
       "INSERT INTO child VALUES(1);\nCREATE TABLE parent(id INTEGER PRIMARY KEY);\n";
   Rig rig({.foreign_keys = true});
