@@ -69,10 +69,15 @@ class Separated final : public Base {
   [[nodiscard]] bool needs_quotes(std::string_view text, bool blank, std::size_t columns) const {
     if (look_.mode == Mode::tabs && columns > 1)
       return text.find_first_of("\t\r\n") != std::string_view::npos || text.starts_with('"') ||
-             blank;
+             blank || could_be_dropped(text);
     if (look_.mode != Mode::csv) return false;
     return text.find_first_of(",\"\r\n") != std::string_view::npos || text == look_.null || blank ||
-           text.starts_with(' ') || text.ends_with(' ');
+           text.starts_with(' ') || text.ends_with(' ') || could_be_dropped(text);
+  }
+  // Readers drop a byte order mark that begins a file, a Ctrl-Z that ends it, and blank rows.
+  static bool could_be_dropped(std::string_view text) {
+    return text.starts_with(kByteOrderMark) || text == "\x1A" ||
+           (!text.empty() && trimmed(text).empty());
   }
   static std::string in_quotes(std::string_view text) {
     std::string out = "\"";
