@@ -174,6 +174,8 @@ Status import(Shell& shell, const Arguments& arguments) {
       TRY(set_import_option(options.csv, each, ++at < arguments.size() ? arguments[at] : ""));
     } else if (each == "--no-quotes") {
       options.csv.quotes = false;
+    } else if (each == "--no-header") {
+      options.has_header = false;
     } else if (each == "--batches") {
       options.commits_batches = true;
     } else if (each == "--csv") {  // The sqlite3 shell needs this option.
@@ -184,7 +186,8 @@ Status import(Shell& shell, const Arguments& arguments) {
   }
   if (names.size() != 2)
     return fail(Errc::invalid,
-                "usage: .import FILE TABLE [--separator C] [--skip N] [--no-quotes] [--batches]");
+                "usage: .import FILE TABLE [--separator C] [--skip N] [--no-header] "
+                "[--no-quotes] [--batches]");
   options.path = expand_home(names[0]);
   options.table = names[1];
   return import_csv(shell.session(), options);
@@ -200,9 +203,10 @@ constexpr Command kFileCommands[] = {
      "Insert all rows of a CSV file, or none; its header names the columns\n"
      "--separator C  use C, or tab (default: detect , ; | or tab)\n"
      "--skip N       ignore N lines above the header\n"
+     "--no-header    fill the columns of an existing table by position\n"
      "--no-quotes    treat quotes as ordinary characters\n"
      "--batches      commit in batches, which stay after an error",
-     2, 9, import},
+     2, 10, import},
     {".output", "[FILE]", "Send results to FILE, or back to standard output", 0, 1, redirect},
     {".read", "FILE", "Run the statements and commands in a file", 1, 1, read},
     {".restore", "FILE [--replace]",

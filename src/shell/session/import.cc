@@ -158,7 +158,8 @@ class Import {
   }
   [[nodiscard]] std::unexpected<Error> failure_at(std::uint64_t row, const Error& error) const {
     if (error.text.contains("has no column named"))
-      return fail(error.code, error.text + "; the header must name columns of the table");
+      return fail(error.code,
+                  error.text + "; the header must name columns of the table" + kNoHeaderAdvice);
     return fail(error.code, "line " + std::to_string(line_of(row)) + ": " + error.text);
   }
   TransactionOutcome run(const std::vector<std::string>& statements) {
@@ -262,6 +263,20 @@ class Import {
   bool is_undecided_ = false;
 };
 
+Status find_columns(Session& session, const ImportOptions& options, CsvTable& table) {
+  if (options.has_header) return table.read_header(options.csv);
+  TRY_ASSIGN(const auto rows, session.rows_of("SELECT name FROM pragma_table_info(" +
+                                              literal(options.table) + ") ORDER BY cid"));
+  std::vector<std::string> columns;
+  for (const Json& row : rows)
+    if (!row.items.empty()) columns.push_back(row.items[0].text);
+  if (columns.empty())
+    return fail(Errc::invalid,
+                "no such table: " + options.table +
+                    "; create it first, because with --no-header the file names no columns");
+  return table.use_columns(std::move(columns), options.csv);
+}
+
 Status import_rows(InputFile& file, CsvTable& table, Import& import) {
   Progress progress("import", file.size());
   while (true) {
@@ -280,7 +295,8 @@ Status import_csv(Session& session, const ImportOptions& options) {
     return fail(error.code, "cannot import " + options.path + ": " + error.text + state);
   };
   CsvTable table(file, session.settings.look.null.empty());
-  if (const Status read = table.read_header(options.csv); !read) return refuse(read.error(), "");
+  if (const Status read = find_columns(session, options, table); !read)
+    return refuse(read.error(), "");
   Import import(session, options, table);
   if (const Status done = import_rows(file, table, import); !done)
     return refuse(done.error(), import.abandon());

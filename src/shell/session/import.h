@@ -16,6 +16,7 @@ struct ImportOptions {
   std::string path;
   std::string table;
   CsvOptions csv;
+  bool has_header = true;            // If not, the fields fill an existing table by position.
   bool commits_batches = false;      // Each batch commits by itself, and stays after a failure.
   std::optional<bool> foreign_keys;  // Without a value, the cluster's setting holds.
 };

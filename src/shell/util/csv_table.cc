@@ -77,7 +77,7 @@ bool looks_like_total(const CsvRecord& row) {
 
 }  // namespace
 
-Status CsvTable::read_header(const CsvOptions& options) {
+Status CsvTable::open_reader(const CsvOptions& options) {
   std::string sample;
   while (!at_end_ && sample.size() < kSampleBytes) {
     TRY_ASSIGN(const std::string_view chunk, file_.next());
@@ -90,10 +90,27 @@ Status CsvTable::read_header(const CsvOptions& options) {
     return fail(Errc::invalid, "it is a SQLite database, not CSV; use .restore");
   if (std::string_view(sample).substr(0, 2).contains('\0'))
     return fail(Errc::invalid, "it is binary, or UTF-16 without a BOM; save it as UTF-8");
-  TRY_ASSIGN(const CsvDialect dialect, detect_dialect(sample, at_end_, options));
+  TRY_ASSIGN(CsvDialect dialect, detect_dialect(sample, at_end_, options));
+  // Only names show that a space after the separator is not part of the value.
+  if (!has_header_) dialect.skips_space = false;
   reader_ = CsvReader(dialect);
   separator_ = dialect.separator;
   reader_.add(sample);
+  return {};
+}
+
+Status CsvTable::use_columns(std::vector<std::string> columns, CsvOptions options) {
+  has_header_ = false;
+  columns_ = std::move(columns);
+  header_width_ = columns_.size();
+  // A file of one column has no separator to detect.
+  if (header_width_ == 1 && !options.separator)
+    options.separator = options.preferred == '\0' ? ',' : options.preferred;
+  return open_reader(options);
+}
+
+Status CsvTable::read_header(const CsvOptions& options) {
+  TRY(open_reader(options));
   while (true) {
     TRY_ASSIGN(const auto record, next_record());
     if (!record) return fail(Errc::invalid, "it is empty: there is no header with column names");
@@ -117,7 +134,7 @@ Status CsvTable::name_columns(const CsvRecord& header) {
       std::string text = place + " has ";
       text += columns_[i].empty() ? "no name" : "the same name, " + quoted_name(columns_[i]) + ',';
       text += " for columns " + std::to_string(k + 1) + " and " + std::to_string(i + 1);
-      return fail(Errc::invalid, text + title_advice(header_line_));
+      return fail(Errc::invalid, text + title_advice(header_line_) + kNoHeaderAdvice);
     }
   }
   return {};
@@ -159,7 +176,7 @@ Status CsvTable::fit_row(CsvRecord& row) {
   const bool is_first = row_width_ == 0;
   const auto refuse = [&](const std::string& what) {
     return fail(Errc::invalid, "line " + std::to_string(row.line) + " has " + what +
-                                   (is_first ? title_advice(header_line_) : ""));
+                                   (is_first && has_header_ ? title_advice(header_line_) : ""));
   };
   // A separator may end every row. In some rows only, it means that a value was split in two.
   if (is_first) {
@@ -168,6 +185,10 @@ Status CsvTable::fit_row(CsvRecord& row) {
     const bool fits = trails || (width >= columns_.size() && width <= header_width_);
     row_width_ = fits ? width : header_width_;
   }
+  const bool ends_with_separator = width == row_width_ && row.fields.back().text.empty();
+  if (!has_header_ && width != header_width_ && !ends_with_separator)
+    return refuse(counted(width, "field") + ", but the table has " +
+                  counted(header_width_, "column"));
   if (width != row_width_)
     return refuse(counted(width, "field") + ", but the " +
                   (row_width_ == header_width_ ? "header" : "first row") + " has " +
@@ -205,9 +226,10 @@ void CsvTable::inspect_values(const CsvRecord& row) {
 
 std::vector<std::string> CsvTable::warnings() const {
   std::vector<std::string> found;
-  if (std::ranges::any_of(columns_, looks_like_number))
+  if (has_header_ && std::ranges::any_of(columns_, looks_like_number))
     found.push_back("line " + std::to_string(header_line_) +
-                    " was used as the header, but it has numbers; check that it is not data");
+                    " was used as the header, but it has numbers; check that it is not data, "
+                    "which needs --no-header");
   if (first_row_line_ != repeated_header_line_ &&
       std::ranges::any_of(unit_columns_, [](const auto& each) { return each.second; }))
     found.push_back(
@@ -218,7 +240,8 @@ std::vector<std::string> CsvTable::warnings() const {
     found.push_back("skipped " + counted(blank_rows_, "row") + " without values");
   if (repeated_header_line_ != 0)
     found.push_back("line " + std::to_string(repeated_header_line_) +
-                    " repeats the header and was imported as a row");
+                    (has_header_ ? " repeats the header" : " names the columns") +
+                    " and was imported as a row");
   if (total_line_ != 0)
     found.push_back("line " + std::to_string(total_line_) +
                     " looks like a total and was imported as a row");

@@ -14,6 +14,9 @@
 
 namespace lockstep::shell {
 
+inline constexpr const char* kNoHeaderAdvice =
+    "; to import by position, use --no-header, with --skip 1 if the file has a header";
+
 class CsvTable {
  public:
   // `file` must outlive the table. With `empty_is_null`, a row of empty fields is data.
@@ -21,6 +24,8 @@ class CsvTable {
 
   // Detects the dialect and reads the column names. Call it once, before next_row().
   Status read_header(const CsvOptions& options);
+  // Takes the place of read_header() for a file whose first record is a row.
+  Status use_columns(std::vector<std::string> columns, CsvOptions options);
   [[nodiscard]] const std::vector<std::string>& columns() const { return columns_; }
   [[nodiscard]] char separator() const { return separator_; }
   // Returns a record with one field for each column, or nothing at the end of the file.
@@ -29,6 +34,7 @@ class CsvTable {
   [[nodiscard]] std::vector<std::string> warnings() const;
 
  private:
+  Status open_reader(const CsvOptions& options);
   Result<std::optional<CsvRecord>> next_record();
   Status name_columns(const CsvRecord& header);
   Status fit_row(CsvRecord& row);
@@ -38,6 +44,7 @@ class CsvTable {
   bool empty_is_null_;
   CsvReader reader_;
   char separator_ = ',';
+  bool has_header_ = true;
   bool at_end_ = false;
   std::vector<std::string> columns_;
   std::uint64_t header_line_ = 0;
