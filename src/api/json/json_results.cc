@@ -146,7 +146,7 @@ std::string_view ResultsWriter::shown_type(const sql::Rows& rows, std::size_t co
   const std::string_view declared = rows.columns[column].type;
   if (!declared.empty() || column >= rows.cells.size()) return declared;
   const sql::Cell& first = rows.cells[column];
-  if (options_.stored_values && std::holds_alternative<sql::Bytes>(first)) return "blob";
+  if (options_.stored_values && std::holds_alternative<sql::Bytes>(first)) return "";
   return inferred_type(first);
 }
 
