@@ -45,7 +45,8 @@ class Reply:
     """The results of the statements that succeeded, and the error that stopped the rest."""
 
     __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction",
-                 "used_writer", "is_stream_lost", "size", "reason", "is_replayed", "extended_code")
+                 "used_writer", "is_stream_lost", "size", "reason", "is_replayed", "extended_code",
+                 "has_new_stream")
 
     def __init__(self, code: str = "", message: str = "") -> None:
         self.baton: str | None = None
@@ -58,6 +59,7 @@ class Reply:
         self.used_writer: bool | None = None  # Release 0.3.0 does not tell.
         # The stream's node is gone, or a response was lost. The server did not decide to abort.
         self.is_stream_lost = code in _CODES_OF_LOSS
+        self.has_new_stream = False  # The baton continues a lost stream, even if nothing failed.
         self.reason = ""  # Why the stream or transaction ended.
         self.is_replayed = False
 
@@ -89,6 +91,7 @@ def _parse(node: Node, response: Response) -> Reply:
         reply.baton, reply.has_run, reply.size = body["baton"], True, len(response.body)
         reply.in_transaction = not state["response"]["is_autocommit"]
         reply.used_writer = state["response"].get("used_writer")
+        reply.has_new_stream = b"\r\nx-lockstep-stream: lost" in response.head
         error = first.get("error")
         if error is None and first["response"]["type"] == "execute":
             reply.results.append(first["response"]["result"])
@@ -99,8 +102,7 @@ def _parse(node: Node, response: Response) -> Reply:
         if error is not None:
             reply.code, reply.message = error["code"], error["message"]
             reply.extended_code = error.get("extended_code")
-            reply.is_stream_lost = reply.code in _CODES_OF_LOSS or (
-                response.header("x-lockstep-stream") == "lost")
+            reply.is_stream_lost = reply.code in _CODES_OF_LOSS or reply.has_new_stream
         elif response.parts:
             response.parts.add(_last_rows(response.body))
             reply.results[-1]["rows"] = response.parts

@@ -398,7 +398,9 @@ class Stream:
                 if reply.has_run or reply.code not in UNSETTLED_CODES or call.met_silence:
                     break
         finally:
-            if reply.baton and not reply.in_transaction and reply.code not in TRANSIENT_CODES:
+            # The ROLLBACK of a lost stream succeeds, but its new baton has no TEMP objects.
+            if reply.baton and not reply.in_transaction and reply.code not in TRANSIENT_CODES and (
+                    not (self._has_objects and reply.has_new_stream)):
                 self._baton, self._is_open = reply.baton, False
             else:
                 self._replace()
