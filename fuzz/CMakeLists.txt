@@ -6,7 +6,7 @@ if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
 endif()
 
 set(CMAKE_UNITY_BUILD OFF)
-set(covered lockstep_sim sql_story lockstep_client lockstep_shell)
+set(covered lockstep_sim sql_story lockstep_client lockstep_stream lockstep_shell)
 foreach(room base env raft wire storage sql migration node api)
   list(APPEND covered lockstep_${room}_sim)
 endforeach()

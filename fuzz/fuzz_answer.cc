@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "client/answer_parser.h"
+#include "client/stream/pipeline.h"
 #include "shell/output/results.h"
 
 namespace client = lockstep::client;
@@ -33,6 +34,23 @@ std::string results_of(std::string_view body, std::size_t step) {
   return reader.finish() ? noted.all : "bad";
 }
 
+std::string reply_of(std::string_view body, std::size_t step) {
+  client::ReplyReader reader(1);
+  for (std::size_t at = 0; at < body.size(); at += step)
+    if (!reader.put(body.substr(at, step))) return "bad";
+  auto reply = reader.finish();
+  if (!reply) return "bad";
+  CHECK(reply->results.size() == (reply->code.empty() ? 1U : 0U));
+  std::string all = reply->code;
+  for (client::StatementResult& result : reply->results) {
+    for (client::Row row; result.rows.next(row).value();) {
+      CHECK(row.size() == result.columns.size());
+      for (const client::Value& value : row) client::append_hrana(all, value);
+    }
+  }
+  return all;
+}
+
 std::string read(std::string_view bytes, std::size_t step) {
   const client::Receiver nobody;
   client::AnswerParser parser(nobody);
@@ -50,5 +68,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view text(reinterpret_cast<const char*>(data) + 1, size - 1);
   CHECK(read(text, text.size() + 1) == read(text, step));
   CHECK(results_of(text, text.size() + 1) == results_of(text, step));
+  CHECK(reply_of(text, text.size() + 1) == reply_of(text, step));
   return 0;
 }

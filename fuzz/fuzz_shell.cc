@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "client/stream/statement.h"
 #include "shell/commands/commands.h"
 #include "shell/completion.h"
 #include "shell/util/csv.h"
@@ -74,6 +75,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     at = found + whole[i].sql.size();
     CHECK(whole[i].line <= 1U + static_cast<std::size_t>(std::ranges::count(text, '\n')));
     (void)shell::kind_of(whole[i].sql);
+    (void)lockstep::client::Statement(whole[i].sql);
   }
   CHECK(records(text, text.size() + 1) == records(text, step));
   (void)shell::detect_dialect(text, true, {});

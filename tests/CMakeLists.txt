@@ -66,7 +66,7 @@ lockstep_tests(check lockstep_check)
 # Its private names clash with those of the other support code.
 set_source_files_properties(check/random_lists.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 lockstep_tests(tls lockstep_tls)
-lockstep_tests(client lockstep_client)
+lockstep_tests(client lockstep_stream)
 lockstep_tests(shell lockstep_shell)
 # Makes histories for tests/e2e/sim/second_opinion.
 add_executable(lockstep-opinions check/opinions_main.cc check/random_history.cc check/random_lists.cc)

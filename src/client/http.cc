@@ -1,8 +1,11 @@
 #include "client/http.h"
 
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
+#include <chrono>
+#include <optional>
 
 #include "client/answer_parser.h"
 
@@ -51,7 +54,7 @@ class HttpConnection::Exchange {
   Result<Answer> run(const Patience& patience) {
     while (!parser_.done()) {
       TRY(fill());
-      TRY_ASSIGN(const short ready, wait(patience));
+      TRY_ASSIGN(const short ready, wait_past_stop(patience));
       if (unsent_.empty() || (ready & (POLLIN | POLLHUP | POLLERR)) != 0) {
         TRY(receive());
       } else {
@@ -62,7 +65,8 @@ class HttpConnection::Exchange {
   }
   // The next request may follow on the same connection.
   [[nodiscard]] bool clean() const {
-    return parser_.keeps_alive() && unsent_.empty() && body_.empty() && to_upload_ == 0;
+    return parser_.keeps_alive() && unsent_.empty() && body_.empty() && to_upload_ == 0 &&
+           !gives_up_at_;
   }
 
  private:
@@ -114,7 +118,20 @@ class HttpConnection::Exchange {
     return ready;
   }
 
+  Result<short> wait_past_stop(const Patience& patience) {
+    if (!gives_up_at_) {
+      auto ready = wait(patience);
+      if (ready || patience.after_stop == Duration{} || !is_readable(patience.stop)) return ready;
+      gives_up_at_ = std::chrono::steady_clock::now() + patience.after_stop;
+      if (patience.closes_at_stop) (void)::shutdown(link_.descriptor(), SHUT_WR);
+    }
+    const Duration left = *gives_up_at_ - std::chrono::steady_clock::now();
+    if (left <= Duration{}) return broken("interrupted");
+    return wait({.silence = left});
+  }
+
   Link& link_;
+  std::optional<std::chrono::steady_clock::time_point> gives_up_at_;  // It is set after a stop.
   const Upload& upload_;
   std::string head_;
   std::string_view body_;

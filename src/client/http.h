@@ -57,6 +57,7 @@ class HttpConnection {
 
   // False once the other side has closed it, or an exchange has failed or left it unusable.
   [[nodiscard]] bool usable();
+  [[nodiscard]] int descriptor() const { return link_.descriptor(); }
 
   // Errc::unknown: the request was sent, in part at least, and there is no whole answer; the text
   // says what happened. An answer that comes before the whole body was sent counts, and ends that.

@@ -97,8 +97,7 @@ Result<Answer> Nodes::ask_present(const Request& request, const Patience& patien
                                   const Receiver& receiver) {
   if (!connection_ || !connection_->usable()) {
     connection_.reset();
-    Patience connecting = patience;
-    connecting.silence = options_.connect_silence;
+    const Patience connecting{options_.connect_silence, patience.stop};
     TRY_ASSIGN(HttpConnection opened, connect(present(), options_.https, connecting));
     connection_ = std::move(opened);
   }

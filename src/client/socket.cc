@@ -47,7 +47,8 @@ Result<short> wait_for(int descriptor, short events, const Patience& patience) {
   int found = 0;
   do {
     found = ::poll(entries.data(), entries.size(), poll_limit(patience.silence));
-  } while (found < 0 && errno == EINTR);
+  } while ((found < 0 && errno == EINTR) ||
+           (found == 0 && patience.waits_longer && patience.waits_longer()));
   if (found < 0) return fail(Errc::io, std::string("poll: ") + std::strerror(errno));
   if (found == 0)
     return fail(Errc::timeout,

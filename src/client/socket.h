@@ -2,6 +2,7 @@
 // What waits here ends when its time is over or when the user wants no more of it.
 #pragma once
 
+#include <functional>
 #include <utility>
 
 #include "base/host_port.h"
@@ -14,6 +15,12 @@ namespace lockstep::client {
 struct Patience {
   Duration silence{};  // without a byte from the other side; 0: for ever
   int stop = -1;       // a descriptor that is readable once nobody wants the answer any more
+  // It is asked whenever `silence` has passed. If it returns true, the wait starts again.
+  std::function<bool()> waits_longer = {};
+  // An HTTP exchange goes on for this long after `stop`. With `closes_at_stop`, it first closes the
+  // sending half of its socket, upon which a node ends the statement and responds.
+  Duration after_stop{};
+  bool closes_at_stop = false;
 };
 
 // Owns a connected, non-blocking TCP socket.

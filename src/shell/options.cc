@@ -71,6 +71,7 @@ Status set_user(Line& line, const std::string& value) {
 }
 Status set_timeout(Line& line, const std::string& value) {
   TRY_ASSIGN(line.options.settings.timeout, parse_duration(value));
+  line.options.settings.has_timeout = true;
   return {};
 }
 Status set_level(Line& line, const std::string& value) {
@@ -125,7 +126,9 @@ constexpr Flag kFlags[] = {
        return {};
      }},
     {"t", "http-timeout", "DURATION",
-     "how long to wait for data from a node; 0 waits forever (default 30s)", set_timeout},
+     "how long to wait for data from a node; 0 waits forever (default 30s, but a statement waits "
+     "while its node is healthy)",
+     set_timeout},
     {"e", "execute", "SQL", "run SQL or a dot-command and exit; repeatable; implies -b",
      [](Line& line, const std::string& value) -> Status {
        line.options.execute.push_back(value);

@@ -1,6 +1,7 @@
 #include "shell/terminal.h"
 
 #include <sys/signalfd.h>
+#include <termios.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -67,11 +68,13 @@ class Schema {
     const auto now = std::chrono::steady_clock::now();
     if (asked_ && now - *asked_ < kNamesAge) return names_;
     asked_ = now;
-    const Duration usual = std::exchange(session_.settings.timeout, kNamesSilence);
+    const Settings usual = session_.settings;
+    session_.settings.timeout = kNamesSilence;
+    session_.settings.has_timeout = true;
     const auto rows = session_.rows_of(
         "SELECT m.name, c.name FROM sqlite_master AS m, pragma_table_info(m.name) AS c "
         "WHERE m.type IN ('table','view') LIMIT 20000");
-    session_.settings.timeout = usual;
+    session_.settings = usual;
     if (!rows) return names_;  // Completion is a help, not a duty.
     names_.clear();
     for (const Json& row : *rows) names_[row.items[0].text].push_back(row.items[1].text);
@@ -164,6 +167,10 @@ void run_terminal(Shell& shell) {
     }
     entry += entry.empty() ? line : '\n' + line;
     shell.line(source, line);
+    if (std::exchange(session.has_lost_objects, false)) {
+      source = {};
+      (void)::tcflush(STDIN_FILENO, TCIFLUSH);  // This drops the rest of a pasted text.
+    }
     if (interrupts.take()) {
       source = {};
       session.output.resume();

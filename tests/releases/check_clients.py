@@ -28,8 +28,10 @@ from requirements import go_problem, report_skip  # noqa: E402
 SCENARIOS, TABLE = ROOT / "tests/e2e/clients/scenarios", "scenarios.toml"
 sys.path.append(str(SCENARIOS))
 from adapters import PACKAGE, TSCONFIG  # noqa: E402
-from table import CLIENTS, read_table  # noqa: E402
+from table import CLIENTS, REFERENCE, read_table  # noqa: E402
 
+# The C++ client is a part of our own programs, and has no public interface.
+RELEASED_CLIENTS = [client for client in CLIENTS if client != "cpp"]
 PYTHON_MODULES = "sqlalchemy, alembic, greenlet, django"
 CORRECTION_KEYS = {"file", "was", "now", "reason"}
 
@@ -132,7 +134,7 @@ def behaviours(schema, scenario):
     """Describes all that the scenario does and expects, once for each client."""
     return {(client, tuple(schema), scenario.nodes,
              tuple((step.action, step.expected) for step in scenario.steps_of(client)))
-            for client in CLIENTS if client not in scenario.skips}
+            for client in RELEASED_CLIENTS if client not in scenario.skips}
 
 
 def check_table(table, binaries, scratch):
@@ -143,7 +145,8 @@ def check_table(table, binaries, scratch):
     schema, scenarios, _ = read_table(copy)
     names = [each.name for each in scenarios if behaviours(schema, each) - current]
     if names:
-        run(SCENARIOS / "scenarios_test", "--table", copy, "--seeds", "0", "--match",
+        run(SCENARIOS / "scenarios_test", "--table", copy, "--seeds", "0",
+            *(f"--client={client}" for client in (REFERENCE, *RELEASED_CLIENTS)), "--match",
             f"^({'|'.join(map(re.escape, names))})$", BIN=str(binaries))
     return f"today's table has {len(scenarios) - len(names)} scenarios, and {len(names)} more pass"
 

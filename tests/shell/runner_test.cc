@@ -1,4 +1,4 @@
-#include "shell/session/runner.h"
+#include "shell/sql/runner.h"
 
 #include "tests/shell/shell_world.h"
 

@@ -53,6 +53,7 @@ class ShellWorld {
       : server(std::move(answer)),
         session({.hosts = {server.address()}, .prefix = {}, .credentials = {}}, settings, false),
         shell(session) {
+    session.streams = StreamSupport::none;  // The tests with real nodes cover the stream.
     EXPECT_TRUE(session.output.redirect(folder.file("out")));
   }
 

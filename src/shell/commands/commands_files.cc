@@ -163,7 +163,7 @@ Status set_import_option(CsvOptions& csv, const std::string& name, const std::st
 Status import(Shell& shell, const Arguments& arguments) {
   TRY(shell.runner().check_outside());
   ImportOptions options;
-  options.foreign_keys = shell.runner().foreign_keys();
+  options.foreign_keys = shell.session().foreign_keys();
   const Mode mode = shell.session().settings.look.mode;
   if (mode == Mode::tabs || mode == Mode::csv)
     options.csv.preferred = mode == Mode::csv ? ',' : '\t';
@@ -190,6 +190,7 @@ Status import(Shell& shell, const Arguments& arguments) {
                 "[--no-quotes] [--batches]");
   options.path = expand_home(names[0]);
   options.table = names[1];
+  TRY(shell.runner().check_no_object_for(options.table));
   return import_csv(shell.session(), options);
 }
 

@@ -13,28 +13,34 @@ Status show_rows(Shell& shell, const std::string& sql) {
   return {};
 }
 
+std::string catalog(Shell& shell) {
+  return shell.runner().has_objects()
+             ? "(SELECT * FROM sqlite_master UNION ALL SELECT * FROM sqlite_temp_master)"
+             : "sqlite_master";
+}
+
 std::string like(const char* column, const Arguments& arguments) {
   if (arguments.empty()) return {};
   return std::string(" AND ") + column + " LIKE " + literal(arguments[0]);
 }
 
 Status tables(Shell& shell, const Arguments& arguments) {
-  return show_rows(
-      shell,
-      "SELECT name FROM sqlite_master WHERE type IN ('table','view') AND name NOT LIKE "
-      "'sqlite\\_%' ESCAPE '\\'" +
-          like("name", arguments) + " ORDER BY name");
+  return show_rows(shell, "SELECT name FROM " + catalog(shell) +
+                              " WHERE type IN ('table','view') AND name NOT LIKE "
+                              "'sqlite\\_%' ESCAPE '\\'" +
+                              like("name", arguments) + " ORDER BY name");
 }
 
 Status indexes(Shell& shell, const Arguments& arguments) {
-  return show_rows(shell, "SELECT name, tbl_name, sql FROM sqlite_master WHERE type='index'" +
-                              like("tbl_name", arguments) + " ORDER BY tbl_name, name");
+  return show_rows(shell, "SELECT name, tbl_name, sql FROM " + catalog(shell) +
+                              " WHERE type='index'" + like("tbl_name", arguments) +
+                              " ORDER BY tbl_name, name");
 }
 
 // As text to be read and copied; rqlite's shell shows a table.
 Status schema(Shell& shell, const Arguments& arguments) {
   const std::string from =
-      "FROM sqlite_master WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_lockstep_*'" +
+      "FROM " + catalog(shell) + " WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_lockstep_*'" +
       like("tbl_name", arguments) + " ORDER BY tbl_name, type NOT IN ('table','view'), type, name";
   Settings& settings = shell.session().settings;
   if (settings.rqlite) return show_rows(shell, "SELECT sql " + from);

@@ -127,7 +127,7 @@ Status Shell::read_stream(InputFile& file, const std::string& name) {
 }
 
 bool Shell::is_over() const {
-  return quit_ || (session_.settings.bail && session_.failed());
+  return quit_ || session_.has_lost_objects || (session_.settings.bail && session_.failed());
 }
 
 void Shell::quit(std::optional<int> code) {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "shell/session/runner.h"
 #include "shell/session/session.h"
+#include "shell/sql/runner.h"
 #include "shell/util/input_file.h"
 #include "shell/util/splitter.h"
 

@@ -2,6 +2,9 @@
 
 #include <utility>
 
+#include "base/base64.h"
+#include "shell/output/cells.h"
+
 namespace lockstep::shell {
 
 Status FirstError::statement(const Json& result) {
@@ -25,8 +28,9 @@ std::string statement_error(const std::string& error) {
   return error.substr(kWrapper.size(), error.size() - kWrapper.size() - 1);
 }
 
-ResultsReader::ResultsReader(Results& results)
+ResultsReader::ResultsReader(Results& results, bool blob_array)
     : results_(results),
+      blob_array_(blob_array),
       reader_([this](const JsonReader::Place& place, Json& value) { return take(place, value); }) {}
 
 // {"results":[{"columns":[...],"types":[...],"values":[[...],...]},...]}: columns come before
@@ -45,10 +49,24 @@ bool ResultsReader::take(const JsonReader::Place& place, Json& value) {
     columns_ = value;
     return false;
   }
+  if (path.size() == 3 && path[2] == "types") types_ = value;
   if (path.size() != 4 || path[2] != "values") return false;
   if (!std::exchange(begun_, true)) results_.begin_rows(columns_);
+  decode_stored_values(value);
   results_.row(value);
   return true;
+}
+
+// With the option stored-values, a BLOB or a text that is not UTF-8 is an object with its base64.
+void ResultsReader::decode_stored_values(Json& cells) const {
+  using enum client::Value::Type;
+  for (std::size_t i = 0; i < cells.items.size(); ++i) {
+    Json& cell = cells.items[i];
+    if (cell.keys.size() != 1) continue;
+    if (auto bytes = from_base64(cell.items[0].text))
+      cell = cell_of({cell.keys[0] == "text" ? text : blob, *std::move(bytes)},
+                     i < types_.items.size() && is_textual(types_.items[i].text), blob_array_);
+  }
 }
 
 Status ResultsReader::put(std::string_view bytes) {

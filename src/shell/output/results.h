@@ -41,7 +41,7 @@ std::string statement_error(const std::string& error);
 class ResultsReader {
  public:
   // `results` must live as long as this.
-  explicit ResultsReader(Results& results);
+  explicit ResultsReader(Results& results, bool blob_array = false);
 
   // Errc::invalid: this is not such an answer. What `results` fails with is returned as it is.
   Status put(std::string_view bytes);
@@ -50,8 +50,11 @@ class ResultsReader {
 
  private:
   bool take(const JsonReader::Place& place, Json& value);
+  void decode_stored_values(Json& cells) const;
 
   Results& results_;
+  bool blob_array_;
+  Json types_;
   Json columns_;        // of the present statement
   bool begun_ = false;  // its begin_rows() was called
   Status status_;

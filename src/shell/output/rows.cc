@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/utf8.h"
 #include "shell/output/table.h"
 #include "shell/util/text.h"
 
@@ -125,6 +126,7 @@ class Objects final : public Base {
     std::string text = std::exchange(any_, true) ? ",\n  {" : "\n  {";
     for (std::size_t i = 0; i < cells.items.size() && i < names_.size(); ++i)
       text += (i > 0 ? ",\n    " : "\n    ") + names_[i] + ": " + to_text(cells.items[i]);
+    if (!is_valid_utf8(text)) text = to_valid_utf8(text);  // JSON has no form for such bytes.
     output_.write(shown(text + "\n  }"));
   }
   void end() override { output_.write(any_ ? "\n]\n" : "]\n"); }

@@ -59,6 +59,34 @@ bool Session::is_interrupted() const {
   return stop >= 0 && ::poll(&entry, 1, 0) == 1;
 }
 
+std::optional<bool> Session::foreign_keys() const {
+  const client::Statement* const setting = client::find_pragma(pragmas, "foreign_keys");
+  return setting != nullptr ? std::optional(setting->turns_on) : std::nullopt;
+}
+
+bool Session::is_query_only() const {
+  const client::Statement* const setting = client::find_pragma(pragmas, "query_only");
+  return setting != nullptr && setting->turns_on;
+}
+
+std::vector<std::string> Session::repeated_pragmas(bool only_reads) const {
+  std::vector<std::string> texts;
+  for (const client::Statement& each : pragmas)
+    if (each.pragma != "foreign_keys" && each.pragma != "query_only" &&
+        !(only_reads && each.pragma == "analysis_limit"))
+      texts.push_back(each.sql);
+  return texts;
+}
+
+client::Patience Session::statement_patience() const {
+  if (settings.has_timeout || settings.rqlite) return patience();
+  return {settings.timeout, stop, [this] {
+            const auto health =
+                ask_node(nodes.present(), nodes.options().https, {.target = "/health"});
+            return health && health->status == 200;
+          }};
+}
+
 void Session::report_error(std::string_view what) {
   report("Error: ", what);
 }
@@ -111,20 +139,21 @@ Status Session::send(const Batch& batch, Results& results) {
   client::Request request{.method = "POST", .target = batch.path};
   request.headers.emplace_back("Content-Type", "application/json");
   // A mistake that has a commit of its own can be undone alone.
-  request.headers.emplace_back("X-Lockstep-Options", "own-commit");
+  request.headers.emplace_back("X-Lockstep-Options",
+                               settings.rqlite ? "own-commit" : "own-commit, stored-values");
   for (const std::string& each : batch.statements)
     request.body += (request.body.empty() ? '[' : ',') + each;
   request.body += ']';
   if (!is_valid_utf8(request.body))
     return fail(Errc::invalid, std::string("an argument ") + kNotUtf8);
-  ResultsReader reader(results);
+  ResultsReader reader(results, settings.blob_array);
   const client::Receiver receiver = [&](const client::Answer&, std::string_view piece) {
     return reader.put(piece);
   };
-  auto answer = nodes.ask(request, patience(), batch.repeat, receiver);
+  auto answer = nodes.ask(request, statement_patience(), batch.repeat, receiver);
   if (answer && answer->status == kUnauthorized && !batch.narrower_path.empty()) {
     request.target = batch.narrower_path;
-    answer = nodes.ask(request, patience(), batch.repeat, receiver);
+    answer = nodes.ask(request, statement_patience(), batch.repeat, receiver);
   }
   if (answer && answer->status != 200)
     return fail(Errc::refused, refusal(*answer, permission_for(request.target)));
@@ -137,9 +166,9 @@ Status Session::send(const Batch& batch, Results& results) {
   return std::unexpected(std::move(error));
 }
 
-Result<std::vector<Json>> Session::rows_of(const std::string& sql) {
+Result<std::vector<Json>> Session::rows_of(const std::string& sql, const std::string& level) {
   Kept kept;
-  TRY(send({.path = "/db/query?level=" + settings.level,
+  TRY(send({.path = "/db/query?level=" + (level.empty() ? settings.level : level),
             .statements = {json_string(sql)},
             .repeat = client::Repeat::safely},
            kept));

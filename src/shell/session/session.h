@@ -2,11 +2,14 @@
 // ask for something. Everything blocks, and ends early when Ctrl-C comes.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/nodes.h"
+#include "client/stream/statement.h"
 #include "shell/output/output.h"
 #include "shell/output/results.h"
 #include "shell/output/rows.h"
@@ -25,6 +28,15 @@ struct Settings {
   bool rqlite = false;       // was started under that name: see docs/guide/shell.md
   bool interactive = false;  // a person types
   Duration timeout = seconds(30);
+  bool has_timeout = false;  // `timeout` also limits a statement whose node is healthy.
+};
+
+// What the shell can do on a Hrana stream.
+enum class StreamSupport : std::uint8_t {
+  none,        // The nodes are rqlite's.
+  refused,     // The user lacks the permission to query.
+  typed_only,  // Before release 0.6.0, a stream's write could not have a commit of its own.
+  full,
 };
 
 inline constexpr unsigned kUnauthorized = 401;
@@ -48,6 +60,17 @@ class Session {
   // Where the present statement stands in a script, for its errors: " (line 3 of x.sql)".
   std::string place;
 
+  std::optional<StreamSupport> streams;  // It has no value until a node has been asked.
+  bool has_lost_objects = false;  // The rest of the input may rely on them, and must not run.
+  client::Pragmas pragmas;        // Those that the user has set.
+  // As PRAGMA foreign_keys was given last, if it was.
+  [[nodiscard]] std::optional<bool> foreign_keys() const;
+  [[nodiscard]] bool is_query_only() const;
+  // The other PRAGMAs, which a request to rqlite's endpoints must begin with.
+  [[nodiscard]] std::vector<std::string> repeated_pragmas(bool only_reads) const;
+
+  // Without -t, this waits for as long as the node passes health checks.
+  [[nodiscard]] client::Patience statement_patience() const;
   // For usual answers, and for those that may take as long as they like.
   [[nodiscard]] client::Patience patience() const { return {settings.timeout, stop}; }
   [[nodiscard]] client::Patience long_patience() const { return {Duration{}, stop}; }
@@ -72,8 +95,8 @@ class Session {
   };
   // Errc::refused: the request as a whole failed, with what the node says.
   Status send(const Batch& batch, Results& results);
-  // Rows of one read, at the level of the settings. Errc::invalid: its error.
-  Result<std::vector<Json>> rows_of(const std::string& sql);
+  // Rows of one read, by default at the level of the settings. Errc::invalid: its error.
+  Result<std::vector<Json>> rows_of(const std::string& sql, const std::string& level = {});
 
  private:
   void report(const char* kind, std::string_view what);

@@ -11,6 +11,9 @@ namespace {
 TransactionOutcome send_writes(Session& session, const std::string& path,
                                const std::vector<std::string>& statements) {
   Session::Batch batch{.path = path, .statements = {}};
+  for (const std::string& each : session.repeated_pragmas(false))
+    batch.statements.push_back(json_string(each));
+  const std::size_t first = batch.statements.size();
   for (const std::string& each : statements) batch.statements.push_back(json_string(each));
   FirstError results;
   TransactionOutcome outcome;
@@ -20,8 +23,8 @@ TransactionOutcome send_writes(Session& session, const std::string& path,
   const std::string cause = statement_error(text);
   outcome.is_sql_error = results.failed || cause != text;
   text = cause;
-  if (results.failed && results.succeeded < statements.size())
-    outcome.failed_statement = results.succeeded;
+  if (results.failed && results.succeeded >= first && results.succeeded < batch.statements.size())
+    outcome.failed_statement = results.succeeded - first;
   return outcome;
 }
 

@@ -5,41 +5,14 @@
 #include <vector>
 
 #include "base/text/internal_tables.h"
+#include "client/stream/sql_tokens.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {
 
-// Takes the next word, quoted text or sign off the statement; comments are none. "": there is none.
-std::string_view next_token(std::string_view& sql) {
-  while (true) {
-    sql = trimmed(sql);
-    if (sql.starts_with("--")) {
-      sql.remove_prefix(std::min(sql.find('\n'), sql.size()));
-    } else if (sql.starts_with("/*")) {
-      sql.remove_prefix(std::min(sql.find("*/", 2), sql.size() - 2) + 2);
-    } else {
-      break;
-    }
-  }
-  if (sql.empty()) return sql;
-  std::size_t size = 0;
-  while (size < sql.size() && (sql[size] == '_' || sql[size] == '$' || (sql[size] & 0x80) != 0 ||
-                               (sql[size] >= '0' && sql[size] <= '9') ||
-                               ((sql[size] | 32) >= 'a' && (sql[size] | 32) <= 'z')))
-    ++size;
-  const char first = sql.front();
-  if (first == '\'' || first == '"' || first == '`' || first == '[')
-    size = std::min(sql.find(first == '[' ? ']' : first, 1), sql.size() - 1) + 1;
-  size = std::max<std::size_t>(size, 1);
-  const std::string_view token = sql.substr(0, size);
-  sql.remove_prefix(size);
-  return token;
-}
-
-bool is_one_of(std::string_view word, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](auto each) { return same_word(word, each); });
-}
+using client::is_one_of;
+using client::next_token;
 
 // WITH a AS (...), b AS (...) SELECT: what follows the definitions decides.
 Kind kind_of_with(std::string_view sql) {
@@ -102,10 +75,6 @@ Kind kind_of(std::string_view sql) {
   return Kind::other;
 }
 
-bool changes_rows(std::string_view sql) {
-  return is_one_of(next_token(sql), {"insert", "replace", "update", "delete", "with"});
-}
-
 bool fills_internal_table(std::string_view sql) {
   if (!same_word(next_token(sql), "insert") || !same_word(next_token(sql), "into")) return false;
   std::string_view table = next_token(sql);
@@ -116,6 +85,12 @@ bool fills_internal_table(std::string_view sql) {
 
 bool is_pragma(std::string_view sql) {
   return same_word(next_token(sql), "pragma");
+}
+
+bool has_returning(std::string_view sql) {
+  for (auto token = next_token(sql); !token.empty(); token = next_token(sql))
+    if (same_word(token, "returning")) return true;
+  return false;
 }
 
 bool creates_temp_object(std::string_view sql) {

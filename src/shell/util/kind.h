@@ -23,12 +23,10 @@ enum class Kind {
 Kind kind_of(std::string_view sql);
 // The first InternalTables::kTokens tokens, without comments.
 std::vector<std::string_view> first_tokens(std::string_view sql);
-// Whether the statement is an INSERT, REPLACE, UPDATE or DELETE. After any other statement, the
-// node's rows_affected is left over from an earlier one.
-bool changes_rows(std::string_view sql);
 // Whether it inserts into SQLite's schema or statistics, as dumps of the sqlite3 shell do.
 bool fills_internal_table(std::string_view sql);
 bool is_pragma(std::string_view sql);
+bool has_returning(std::string_view sql);
 // Whether it creates a TEMP table, view or trigger, which lasts only for its request.
 bool creates_temp_object(std::string_view sql);
 // Returns the statement in a form that a semicolon can follow without becoming part of a comment.

@@ -13,9 +13,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import ROOT, TIMEOUT, Failure, Json
+from harness import BIN, ROOT, TIMEOUT, Failure, Json
 
 HERE = Path(__file__).resolve().parent
+CPP_ADAPTER = BIN / "lockstep-stream-adapter"
 TSCONFIG = {"compilerOptions": {"target": "es2021", "module": "node16", "strict": True, "types": [],
                                 "lib": ["es2021", "dom"], "skipLibCheck": True}}
 PACKAGE = {"name": "lockstep-db", "type": "module", "exports": "./src/index.js"}
@@ -23,6 +24,8 @@ PACKAGE = {"name": "lockstep-db", "type": "module", "exports": "./src/index.js"}
 
 def build(client: str, folder: Path) -> list[str | Path]:
     """Returns the command that starts the adapter."""
+    if client == "cpp":
+        return [CPP_ADAPTER]
     if client == "go":
         subprocess.run(["go", "build", "-C", HERE / "go_adapter", "-buildvcs=false",
                         "-ldflags=-s -w", "-o", folder / "adapter"], check=True,

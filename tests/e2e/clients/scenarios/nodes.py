@@ -79,6 +79,11 @@ class Nodes:
         self._frozen.append(self._find(role))
         self._frozen[-1].send_signal(signal.SIGSTOP)
 
+    def depose(self, role: str) -> None:
+        old = self._find(role)
+        wait_until(lambda: old.request("/leader?wait=true", method="POST")[0] == 200
+                   and self._find(role) is not old, "another leader")
+
     def heal(self, _: str = "") -> None:
         while self._frozen:
             self._frozen.pop().send_signal(signal.SIGCONT)

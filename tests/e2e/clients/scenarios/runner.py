@@ -11,7 +11,7 @@ from table import split_action
 CALLS = {"sql", "key", "script", "begin", "commit", "rollback", "autocommit", "close"}
 CALLS_WITH_STATEMENTS = {"transaction", "retry", "batch"}
 NODE_VERBS = {"kill", "stop", "freeze", "heal", "restart", "setting", "other", "committed",
-              "foreign", "abort", "rival", "lock", "unlock"}
+              "foreign", "abort", "rival", "lock", "unlock", "depose"}
 RELAY_VERBS = {"on", "redirect", "hide"}
 # /statements shows only the first statement of a transaction, so a later one is seen by its work.
 TICKS_OF_A_RUNNING_STATEMENT = 5

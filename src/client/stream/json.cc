@@ -1,10 +1,10 @@
-#include "shell/util/json.h"
+#include "client/stream/json.h"
 
 #include <algorithm>
 #include <boost/json/basic_parser_impl.hpp>
 #include <utility>
 
-namespace lockstep::shell {
+namespace lockstep::client {
 
 namespace json = boost::json;
 using Ec = boost::system::error_code;
@@ -156,4 +156,4 @@ Result<Json> parse_json(std::string_view text) {
   return reader.finish();
 }
 
-}  // namespace lockstep::shell
+}  // namespace lockstep::client

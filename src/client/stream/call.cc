@@ -1,0 +1,248 @@
+#include "client/stream/call.h"
+
+#include <array>
+#include <utility>
+
+namespace lockstep::client {
+namespace {
+
+// The server may have dropped the request's key, and so has run nothing.
+constexpr std::string_view kKeyExpired = "key-expired";
+// Using a key up needs the writer, which a cancelled call does not await for longer than this.
+constexpr Duration kSettleTime = seconds(10);
+
+// A proxy's error page does not tell whether the node got the request.
+Reply foreign_reply(const Endpoint& endpoint, const Answer& answer) {
+  const bool is_refusal = answer.status >= 300 && answer.status < 500 && answer.status != 408;
+  return {is_refusal ? "NOT_LOCKSTEP" : "OUTCOME_UNKNOWN",
+          endpoint.url() + " responded with status " + std::to_string(answer.status) + " and " +
+              json_string(answer.body.substr(0, 200)) +
+              ", which is not a response of Lockstep's protocol"};
+}
+
+// Only for a server that sends no header is the reason taken from the message.
+std::string reason_of(const Reply& reply, const Answer& answer) {
+  std::string reason = header_of(answer, "x-lockstep-reason");
+  if (!reason.empty() || !reply.is_transient()) return reason;
+  if (reply.message.contains("by an operator")) return "operator";
+  if (reply.message.contains("was idle for")) return "idle";
+  for (const char* limit : {"disk is full", "execute timeout", "out of memory"})
+    if (reply.message.contains(limit)) return "limit";
+  return {};
+}
+
+bool is_tls_refusal(const NetworkError& error) {
+  const std::string& text = error.cause.text;
+  return text.contains(" alert ") ||
+         (text.starts_with("TLS handshake") &&
+          (text.contains("its certificate") || text.contains("wrong version number")));
+}
+
+bool blames_node(const Reply& reply) {
+  return (reply.is_unsettled() || reply.code == "TRANSACTION_ABORTED") &&
+         reply.reason != kKeyExpired;
+}
+
+}  // namespace
+
+Call::Call(Cluster& cluster, const CallOptions& options, std::string known_cluster_id)
+    : cluster_id(std::move(known_cluster_id)),
+      cluster_(cluster),
+      options_(options),
+      backoff_(options.timeout) {}
+
+bool Call::is_cancelled() const {
+  const int stop = options_.waiting.stop;
+  return !timed_out_.empty() || (!is_shielded_ && stop >= 0 && is_readable(stop));
+}
+
+std::string Call::why_cancelled() const {
+  return timed_out_.empty() ? "interrupted" : timed_out_;
+}
+
+bool Call::wait() {
+  // A shielded call gives up on a response only once because of a stop.
+  if (is_shielded_ && is_readable(options_.waiting.stop)) options_.waiting.stop = -1;
+  return !is_cancelled() && backoff_.wait(is_shielded_ ? -1 : options_.waiting.stop);
+}
+
+Reply Call::attempt_briefly(const Pipeline& request) {
+  return attempt(request, "", Mode::brief);
+}
+
+Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) {
+  const Result<std::size_t> chosen = cluster_.choose(node);
+  if (!chosen)
+    return {chosen.error().code == Errc::diverged ? "WRONG_CLUSTER" : "UNAVAILABLE",
+            chosen.error().text};
+  node = *chosen;
+  const std::string current = cluster_.id();
+  if (cluster_id.empty()) cluster_id = current;
+  if (cluster_id != current)
+    return {kClusterReplaced, "cluster " + cluster_id + " was replaced by cluster " + current};
+  Reply reply = post(request, key, mode);
+  if (blames_node(reply) && !reply.has_run) {
+    reply.message += cluster_.describe_strangers();
+    node.reset();
+  }
+  return reply;
+}
+
+Reply Call::post(const Pipeline& request, const std::string& key, Mode mode) {
+  Request http = pipeline_request(request.body, cluster_id);
+  if (!key.empty()) http.headers.emplace_back("Idempotency-Key", key);
+  ReplyReader reader(request.statement_count);
+  std::uint64_t bytes = 0;
+  const std::uint64_t bytes_max = mode == Mode::read ? options_.read_bytes_max : 0;
+  const Receiver receiver = [&](const Answer&, std::string_view piece) -> Status {
+    if (bytes_max != 0 && (bytes += piece.size()) > bytes_max)
+      return fail(Errc::no_space, "the result exceeds " + std::to_string(bytes_max) + " bytes");
+    return reader.put(piece);
+  };
+  Endpoint& endpoint = cluster_.endpoint(*node);
+  const auto answer = mode == Mode::brief
+                          ? endpoint.ask_briefly(std::move(http), receiver)
+                          : endpoint.ask(std::move(http), options_.waiting, is_shielded_, receiver);
+  if (!answer) return reply_of(answer.error(), mode);
+  cluster_.note(*node, *answer);
+  if (cluster_id.empty()) cluster_id = header_of(*answer, "x-lockstep-cluster-id");
+  // The receiver gets only a body with status 200.
+  const Status put = answer->status == 200 ? Status{} : reader.put(answer->body);
+  Result<Reply> parsed = put ? reader.finish() : std::unexpected(put.error());
+  if (!parsed && parsed.error().code == Errc::no_space)
+    return reply_of({parsed.error(), true}, mode);
+  Reply reply = parsed ? *std::move(parsed) : foreign_reply(endpoint, *answer);
+  reply.has_new_stream = header_of(*answer, "x-lockstep-stream") == "lost";
+  if (!reply.code.empty()) {
+    reply.reason = reason_of(reply, *answer);
+    reply.is_stream_lost |= reply.has_new_stream;
+  }
+  reply.is_replayed = reply.has_run && header_of(*answer, "x-lockstep-replayed") == "true";
+  if (reply.code == "WRONG_CLUSTER") reply.code = "UNAVAILABLE";
+  if (blames_node(reply) && !is_cancelled())
+    cluster_.report_failure(*node, false, header_of(*answer, "x-lockstep-node"));
+  return reply;
+}
+
+Reply Call::reply_of(const NetworkError& error, Mode mode) {
+  const std::string& text = error.cause.text;
+  // The socket is closed, and with it the stream. Only a key can tell what a write has done.
+  if (error.cause.code == Errc::no_space)
+    return {mode == Mode::read ? "RESPONSE_TOO_LARGE" : "OUTCOME_UNKNOWN", text};
+  if (error.is_silence || !is_cancelled()) cluster_.report_failure(*node, error.is_silence, "");
+  met_silence |= error.is_silence;
+  if (error.is_silence && error.was_sent && options_.waiting.silence && mode != Mode::brief) {
+    // A read may still try each of the other nodes.
+    const bool is_new = silent_nodes_.insert(*node).second;
+    if (mode != Mode::read || !is_new || silent_nodes_.size() == cluster_.size()) timed_out_ = text;
+  }
+  if (is_tls_refusal(error)) {
+    tls_refusals_.insert(*node);
+    if (tls_refusals_.size() == cluster_.size()) return {"TLS_REFUSED", text};
+  }
+  return {error.was_sent ? "OUTCOME_UNKNOWN" : "UNAVAILABLE", text};
+}
+
+Reply Call::send(const Pipeline& request) {
+  while (true) {
+    Reply reply = attempt(request, "");
+    if (reply.has_run || !reply.is_unsettled() || !wait()) return reply;
+  }
+}
+
+Reply Call::read(const Pipeline& request) {
+  const std::string key = cluster_.make_key(cluster_id);
+  bool may_have_run = false;
+  while (true) {
+    Reply reply = attempt(request, key, Mode::read);
+    if (reply.reason == kKeyExpired) {
+      is_in_doubt = may_have_run;
+      return {may_have_run ? reply.code : "STREAM_EXPIRED", reply.message};
+    }
+    may_have_run |= reply.code == "OUTCOME_UNKNOWN";
+    const bool is_replaced = reply.code == kClusterReplaced;
+    if (!is_replaced &&
+        (!reply.is_transient() || reply.code == "STREAM_EXPIRED" || reply.is_final()))
+      return reply;
+    if (!may_have_run && (reply.has_run || !reply.is_unsettled())) return reply;
+    if (is_replaced || !wait()) {
+      is_in_doubt = may_have_run;
+      if (may_have_run) return {"OUTCOME_UNKNOWN", reply.message};
+      return reply;
+    }
+    node.reset();
+  }
+}
+
+Reply Call::commit(const Pipeline& request, bool in_transaction) {
+  is_shielded_ = in_transaction;
+  while (!in_transaction && cluster_.has_stale_index()) {
+    const Reply reply = attempt_briefly(Pipeline(std::nullopt, {}, true));
+    if (!reply.is_unsettled()) break;
+    if (cluster_.has_stale_index() && !wait()) return {"UNAVAILABLE", reply.message};
+  }
+  const std::string key = cluster_.make_key(cluster_id);
+  bool may_have_run = false;
+  while (true) {
+    Reply reply = attempt(request, key);
+    // A new cluster may have lost the commit together with its key.
+    if (may_have_run && (reply.reason == kKeyExpired || reply.code == kClusterReplaced))
+      return unknown(reply);
+    // The caller then tries a newer key.
+    if (reply.reason == kKeyExpired) return {"STREAM_EXPIRED", reply.message};
+    if (reply.code == "OUTCOME_UNKNOWN") {
+      may_have_run = true;
+    } else if (reply.code.empty() || reply.code == "STREAM_EXPIRED" ||
+               reply.code == "ALREADY_COMMITTED" || reply.is_final()) {
+      return reply;
+    } else if (reply.has_run || !reply.is_unsettled()) {
+      // Only one attempt can run on the stream of a transaction.
+      if (!may_have_run || (in_transaction && reply.has_run && !reply.is_transient())) return reply;
+      // The server does not store every error with the key, so an earlier attempt may still commit.
+      const Reply used = use_up(key);
+      if (used.code.empty()) return reply;
+      if (used.reason == kKeyExpired ||
+          (!used.is_transient() && used.code != "IDEMPOTENCY_KEY_REUSED"))
+        return unknown(reply);
+    }
+    if (!wait()) {
+      if (!may_have_run) return reply;
+      return is_cancelled() ? settle(request, key, reply) : unknown(reply);
+    }
+    if (reply.has_run) node.reset();
+  }
+}
+
+// Commits an empty transaction with the key. If that succeeds, no other attempt ever commits.
+Reply Call::use_up(const std::string& key) {
+  const Statement begin("BEGIN IMMEDIATE");
+  const Statement end("COMMIT");
+  return attempt(Pipeline(std::nullopt, std::array{&begin, &end}), key);
+}
+
+// Finds out whether a cancelled write has committed, and keeps it from committing later.
+Reply Call::settle(const Pipeline& request, const std::string& key, const Reply& last) {
+  const Duration limit = timed_out_.empty() ? kSettleTime : *options_.waiting.silence;
+  Call settling(cluster_, {.waiting = {.silence = limit}, .timeout = limit}, cluster_id);
+  while (true) {
+    Reply reply = settling.use_up(key);
+    if (reply.code.empty()) return {"STREAM_EXPIRED", last.message};
+    if (reply.code == "IDEMPOTENCY_KEY_REUSED") {
+      reply = settling.attempt(request, key);
+      if (reply.is_final() || reply.code == "ALREADY_COMMITTED") return reply;
+    }
+    if (!reply.is_transient() || reply.reason == kKeyExpired || !settling.wait())
+      return unknown(last);
+    settling.node.reset();
+  }
+}
+
+Reply Call::unknown(const Reply& last) {
+  is_unknown = true;
+  return {"OUTCOME_UNKNOWN",
+          "the outcome of the commit is unknown: it may or may not take effect, so check the data "
+          "before you repeat it. The last attempt failed with: " +
+              last.message};
+}
+
+}  // namespace lockstep::client

@@ -1,0 +1,75 @@
+// Sends the requests for one list of statements, and repeats each on other nodes until its outcome
+// is known. The attempts share one time limit and one cluster.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "client/stream/backoff.h"
+#include "client/stream/cluster.h"
+#include "client/stream/pipeline.h"
+
+namespace lockstep::client {
+
+// This code is the client's own. The request was not sent, because its cluster has been replaced.
+inline constexpr std::string_view kClusterReplaced = "CLUSTER_REPLACED";
+
+struct CallOptions {
+  Waiting waiting = {};
+  Duration timeout = seconds(30);  // How long a call keeps trying after its first failure.
+  // A read whose response is longer fails with RESPONSE_TOO_LARGE. 0 means no limit.
+  std::uint64_t read_bytes_max = 0;
+};
+
+class Call {
+ public:
+  Call(Cluster& cluster, const CallOptions& options, std::string known_cluster_id);
+
+  // Sends a request that cannot commit. Repeating it is safe in a transaction too, because the
+  // server accepts a baton only once.
+  Reply send(const Pipeline& request);
+  // Sends reads outside a transaction. They have a key, because a function in one may write. Unlike
+  // commit(), it never uses the key up, which needs the writer and its permission.
+  Reply read(const Pipeline& request);
+  // Sends a request that can commit. Unless it sets `is_unknown`, an error holds for all attempts.
+  // The commit of a transaction is not cancelled.
+  Reply commit(const Pipeline& request, bool in_transaction);
+  // Makes one attempt, which gets no extra time and is not cancelled.
+  Reply attempt_briefly(const Pipeline& request);
+
+  // Sleeps before the next attempt. Returns false if there must be none.
+  bool wait();
+  // The caller wants to stop, or its limit on silence has passed.
+  [[nodiscard]] bool is_cancelled() const;
+  [[nodiscard]] std::string why_cancelled() const;
+  [[nodiscard]] Duration timeout() const { return options_.timeout; }
+
+  std::optional<std::size_t> node;  // It gets the next attempt. Without one, the cluster chooses.
+  std::string cluster_id;           // If it is empty, the first attempt sets it.
+  bool met_silence = false;
+  bool is_in_doubt = false;  // The time is up for reads of which an attempt may have run.
+  bool is_unknown = false;   // A commit may or may not take effect.
+
+ private:
+  enum class Mode : std::uint8_t { brief, read, other };
+
+  Reply attempt(const Pipeline& request, const std::string& key, Mode mode = Mode::other);
+  Reply post(const Pipeline& request, const std::string& key, Mode mode);
+  Reply reply_of(const NetworkError& error, Mode mode);
+  Reply use_up(const std::string& key);
+  Reply settle(const Pipeline& request, const std::string& key, const Reply& last);
+  Reply unknown(const Reply& last);
+
+  Cluster& cluster_;
+  CallOptions options_;
+  Backoff backoff_;
+  bool is_shielded_ = false;
+  std::string timed_out_;  // The error with which the caller's limit on silence has passed.
+  std::set<std::size_t> silent_nodes_;
+  std::set<std::size_t> tls_refusals_;
+};
+
+}  // namespace lockstep::client

@@ -1,0 +1,83 @@
+// The configured addresses, which of them to use, and which cluster they must lead to. The streams
+// of a process share one Cluster, on any threads. Creating it sends no request.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "client/stream/endpoint.h"
+#include "client/stream/identity.h"
+#include "client/stream/shared_lock.h"
+
+namespace lockstep::client {
+
+// Returns a POST to /v3/pipeline. With a `cluster_id`, a node of another cluster runs nothing.
+Request pipeline_request(std::string body, const std::string& cluster_id);
+
+class Cluster {
+ public:
+  explicit Cluster(ClusterOptions options);
+  Cluster(const Cluster&) = delete;
+  Cluster& operator=(const Cluster&) = delete;
+
+  // The cluster's ID, or "" until a node has reported it.
+  [[nodiscard]] std::string id() const;
+
+  // The other functions are for Call. A node is named by the index of its address.
+  [[nodiscard]] std::size_t size() const { return members_.size(); }
+  [[nodiscard]] Endpoint& endpoint(std::size_t node) { return members_[node].endpoint; }
+  // Returns `wanted`, or else the leader if it is listed and responds, or else another node. The
+  // errors are those of Identity::elect() and Identity::review().
+  Result<std::size_t> choose(std::optional<std::size_t> wanted);
+  // Learns from a response of /v3/pipeline.
+  void note(std::size_t node, const Answer& answer);
+  // Also closes the sockets to the node with `token`, so that a balancer can choose another.
+  void report_failure(std::size_t node, bool is_silence, const std::string& token);
+  [[nodiscard]] std::string describe_strangers() const;
+
+  // Returns a new dated key (docs/reference/hrana.md).
+  [[nodiscard]] std::string make_key(const std::string& cluster_id) const;
+  // The log index for keys is so old that the next commit should first ask for a newer one.
+  [[nodiscard]] bool has_stale_index() const;
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  struct Member {
+    Member(const ClusterOptions& options, const HostPort& address) : endpoint(options, address) {}
+    Endpoint endpoint;
+    int skips = 0;  // The node was silent, and this many lookups leave it out.
+    Clock::time_point next_review;
+  };
+  using Asked = std::map<std::size_t, std::optional<NodeReport>>;
+  struct Survey {
+    NodeReports own;
+    NodeReports strangers;
+  };
+
+  // These release the lock while they wait. Threads that race can only cause a needless lookup.
+  Status look_up(SharedLock& lock);
+  Status review(SharedLock& lock);
+  Result<Asked> vote(SharedLock& lock);
+  Survey find_leader(SharedLock& lock, const Asked& known);
+  std::optional<NodeReport> ask_unless_skipped(SharedLock& lock, std::size_t node);
+  std::optional<NodeReport> ask_role(SharedLock& lock, std::size_t node);
+
+  NodeReport note_index(const Answer& answer);
+  void forget_skips();
+
+  const ClusterOptions options_;
+  std::deque<Member> members_;
+  Identity identity_;
+  std::size_t preferred_ = 0;
+  int requests_left_ = 0;  // Until the next lookup.
+  int interval_;
+  bool needs_vote_;
+  std::map<std::string, std::int64_t> indexes_;  // By cluster ID. Release 0.4.0 reports none.
+  std::optional<Clock::time_point> index_noted_at_;
+};
+
+}  // namespace lockstep::client

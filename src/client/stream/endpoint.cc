@@ -1,0 +1,172 @@
+#include "client/stream/endpoint.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstring>
+#include <utility>
+
+#include "base/base64.h"
+#include "client/stream/shared_lock.h"
+
+namespace lockstep::client {
+namespace {
+
+constexpr std::size_t kIdleSocketsMax = 32;  // Further ones are closed.
+// One denial may come from a node that has just started, or that has missed some messages.
+constexpr int kDenialsBeforeLeaving = 2;
+// After this, a commit whose caller wants to stop counts as lost, and is settled by its key.
+constexpr Duration kShieldedWait = seconds(5);
+constexpr std::string_view kClientOptions =
+    "identity, writer, bytes, loss, parts, index, resume, c-api";
+
+// The kernel then notices a connection that a firewall has dropped while the node is healthy.
+void turn_on_keepalive(int socket) {
+  const auto set = [socket](int level, int name, int value) {
+    (void)::setsockopt(socket, level, name, &value, sizeof value);
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 10);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 4);
+  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 60'000);
+}
+
+// Makes `patience` set the flag when it gives up on a silent node.
+void note_silence(Patience& patience, bool& is_silence) {
+  patience.waits_longer = [&is_silence, waits = std::move(patience.waits_longer)] {
+    is_silence = !waits || !waits();
+    return !is_silence;
+  };
+}
+
+}  // namespace
+
+std::string header_of(const Answer& answer, std::string_view name) {
+  for (const auto& [key, value] : answer.headers)
+    if (key == name) return value;
+  return {};
+}
+
+Endpoint::Endpoint(const ClusterOptions& options, HostPort address)
+    : options_(options), address_(std::move(address)), owner_(::getpid()) {}
+
+std::string Endpoint::url() const {
+  return (options_.tls ? "https://" : "http://") + to_string(address_);
+}
+
+void Endpoint::close_idle(const std::string& token) {
+  const SharedLock lock = lock_shared_state();
+  std::erase_if(idle_, [&](const Channel& each) { return token.empty() || each.token == token; });
+}
+
+std::optional<Endpoint::Channel> Endpoint::take_idle() {
+  while (true) {
+    SharedLock lock = lock_shared_state();
+    // Closing a child's descriptors sends nothing, so the parent's sockets stay usable.
+    if (const pid_t self = ::getpid(); std::exchange(owner_, self) != self) idle_.clear();
+    if (idle_.empty()) return std::nullopt;
+    Channel channel = std::move(idle_.back());
+    idle_.pop_back();
+    lock.unlock();
+    if (channel.connection.usable()) return channel;
+  }
+}
+
+void Endpoint::keep(Channel channel) {
+  if (!channel.connection.usable()) return;
+  const SharedLock lock = lock_shared_state();
+  if (idle_.size() < kIdleSocketsMax) idle_.push_back(std::move(channel));
+}
+
+Endpoint::Opened Endpoint::connect() {
+  bool is_silence = false;
+  Patience patience{options_.node_timeout};
+  note_silence(patience, is_silence);
+  auto opened = HttpConnection::open(address_, patience, options_.tls);
+  if (!opened) return std::unexpected(NetworkError{opened.error(), false, is_silence});
+  turn_on_keepalive(opened->descriptor());
+  return Channel{*std::move(opened), ""};
+}
+
+// A health check must name the node that it is about, which the first response tells.
+Endpoint::Opened Endpoint::connect_and_identify(const Waiting& waiting) {
+  TRY_ASSIGN(Channel channel, connect());
+  if (waiting.silence) return channel;
+  auto health = exchange(channel, {.target = "/health"}, {options_.node_timeout}, {});
+  if (!health) {
+    health.error().was_sent = false;
+    return std::unexpected(health.error());
+  }
+  if (!channel.connection.usable()) return connect();
+  return channel;
+}
+
+Endpoint::Exchanged Endpoint::exchange(Channel& channel, Request request, Patience patience,
+                                       const Receiver& receiver) {
+  request.target.insert(0, options_.prefix);
+  request.headers.emplace_back("X-Lockstep-Options", kClientOptions);
+  if (options_.own_commit) request.headers.back().second += ", own-commit";
+  if (!options_.credentials.empty())
+    append_base64(request.headers.emplace_back("Authorization", "Basic ").second,
+                  options_.credentials);
+  bool is_silence = false;
+  note_silence(patience, is_silence);
+  auto answer = channel.connection.exchange(request, patience, receiver);
+  if (answer) {
+    channel.token = header_of(*answer, "x-lockstep-node");
+    return *std::move(answer);
+  }
+  if (is_silence) close_idle(channel.token);
+  if (answer.error().code != Errc::no_space)
+    answer.error().text.insert(0, "no response from " + to_string(address_) + ": ");
+  return std::unexpected(NetworkError{answer.error(), true, is_silence});
+}
+
+Endpoint::Exchanged Endpoint::ask_briefly(Request request, const Receiver& receiver) {
+  std::optional<Channel> channel = take_idle();
+  if (!channel) {
+    TRY_ASSIGN(channel, connect());
+  }
+  auto answer = exchange(*channel, std::move(request), {options_.node_timeout}, receiver);
+  keep(*std::move(channel));
+  return answer;
+}
+
+Endpoint::Exchanged Endpoint::ask(Request request, const Waiting& waiting, bool is_shielded,
+                                  const Receiver& receiver) {
+  std::optional<Channel> channel = take_idle();
+  if (!channel) {
+    TRY_ASSIGN(channel, connect_and_identify(waiting));
+  }
+  if (!is_shielded && waiting.stop >= 0 && is_readable(waiting.stop))
+    return std::unexpected(NetworkError{{Errc::cancelled, "interrupted"}});
+  int denials = 0;
+  // The response to a cancelled statement is needed if that had just finished: only its baton can
+  // roll back a transaction that the request has begun.
+  const Patience patience{
+      .silence = waiting.silence.value_or(options_.node_timeout),
+      .stop = waiting.stop,
+      .waits_longer = [&] { return !waiting.silence && is_alive(channel->token, denials); },
+      .after_stop = is_shielded ? kShieldedWait : options_.node_timeout / 3,
+      .closes_at_stop = !is_shielded};
+  auto answer = exchange(*channel, std::move(request), patience, receiver);
+  keep(*std::move(channel));
+  return answer;
+}
+
+// Tells a node that runs a long statement from one that is frozen or out of reach.
+bool Endpoint::is_alive(const std::string& token, int& denials) {
+  Request request{.target = "/health"};
+  if (!token.empty()) request.headers.emplace_back("X-Lockstep-Node", token);
+  const Exchanged health = ask_briefly(std::move(request));
+  // A stopping node refuses connections while it finishes its requests.
+  if (!health) return health.error().cause.text.ends_with(std::strerror(ECONNREFUSED));
+  denials = header_of(*health, "x-lockstep-node-reachable") == "false" ? denials + 1 : 0;
+  return denials < kDenialsBeforeLeaving;
+}
+
+}  // namespace lockstep::client

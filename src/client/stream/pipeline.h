@@ -1,0 +1,107 @@
+// Writes the requests that a stream sends to /v3/pipeline, and reads their responses as they
+// arrive (docs/reference/hrana.md). The reader's fuzz target is fuzz_answer.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/stream/json.h"
+#include "client/stream/spool.h"
+#include "client/stream/statement.h"
+
+namespace lockstep::client {
+
+struct Column {
+  std::string name;
+  std::string declared_type;
+  std::string database, table, origin;  // Only a description has these, and not for an expression.
+};
+
+struct StatementResult {
+  std::vector<Column> columns;
+  Spool rows;
+  std::int64_t changes = 0;
+  std::optional<std::int64_t> last_insert_rowid;
+  // Only a description has these. The name of the parameter `?` is "".
+  std::vector<std::string> parameters;
+  bool is_read_only = false;
+  bool is_explain = false;
+};
+
+struct Counters {
+  std::int64_t last_insert_rowid = 0;
+  std::int64_t changes = 0;
+  std::int64_t total_changes = 0;
+};
+
+// The results of the statements that succeeded, and the error that stopped the rest.
+struct Reply {
+  Reply() = default;
+  // The request failed as a whole.
+  Reply(std::string_view error_code, std::string error_message);
+
+  // The same request may succeed later, or on another node.
+  [[nodiscard]] bool is_unsettled() const;
+  // The error does not depend on the statement, so a new transaction may succeed.
+  [[nodiscard]] bool is_transient() const;
+  // An operator or a limit has ended the transaction, which the client must not hide.
+  [[nodiscard]] bool is_intended() const { return !reason.empty() && reason != "fault"; }
+  // No other attempt with this key can commit. Release 0.4.0 replays without a baton.
+  [[nodiscard]] bool is_final() const { return is_replayed || (has_run && !baton); }
+
+  std::string code;  // It is empty if no statement failed.
+  std::string message;
+  int extended_code = 0;
+  std::string reason;  // X-Lockstep-Reason
+  std::optional<std::string> baton;
+  std::vector<StatementResult> results;
+  std::optional<bool> used_writer;   // Release 0.3.0 does not tell.
+  std::optional<Counters> counters;  // Release 0.5.0 does not tell.
+  bool has_run = false;
+  bool in_transaction = false;
+  // The stream's node is gone, or a response was lost. The server did not decide to abort.
+  bool is_stream_lost = false;
+  bool has_new_stream = false;  // The baton continues a lost stream, even if nothing failed.
+  bool is_replayed = false;
+};
+
+struct Pipeline {
+  // Each statement runs only if the one before it succeeded. Only the last may be a description.
+  Pipeline(const std::optional<std::string>& baton, std::span<const Statement* const> statements,
+           bool closes = false);
+
+  std::string body;
+  std::size_t statement_count;
+};
+
+// Reads the body of one response, in pieces of any size.
+class ReplyReader {
+ public:
+  explicit ReplyReader(std::size_t statement_count);
+
+  // Errc::no_space: the rows cannot be kept. Any other error: the body is not such a response.
+  Status put(std::string_view bytes);
+  Result<Reply> finish();
+
+ private:
+  bool take(const JsonReader::Place& place, const Json& value);
+  Status add_row(const Json& cells, Spool& rows);
+  Status add_result(const Json& result);
+  Status join_parts(StatementResult& last);
+
+  const std::size_t statement_count_;
+  std::optional<JsonReader> part_;  // It reads a line of rows that precedes the response proper.
+  bool is_past_parts_ = false;
+  Spool parts_;
+  JsonReader reader_;
+  Row row_;
+  Spool rows_;  // Those of the result that is being read.
+  std::vector<StatementResult> results_;
+  Status status_;
+};
+
+}  // namespace lockstep::client

@@ -1,0 +1,75 @@
+#include "client/stream/record.h"
+
+#include <algorithm>
+
+#include "base/hash.h"
+#include "base/time.h"
+#include "client/stream/sql_tokens.h"
+
+namespace lockstep::client {
+namespace {
+
+constexpr std::size_t kRecordBytesMax = 1U << 20U;
+// The server rolls back a transaction that is idle for this long, and later closes its stream.
+constexpr Duration kRecordIdleMax = seconds(60);
+
+// These errors depend only on the statement and the data. Others may be a cancellation.
+bool is_repeatable(const Reply& reply) {
+  return is_one_of(reply.code, {"", "response_too_large", "sqlite_auth", "sqlite_constraint",
+                                "sqlite_error", "sqlite_mismatch", "sqlite_misuse", "sqlite_range",
+                                "sqlite_readonly", "sqlite_toobig"});
+}
+
+}  // namespace
+
+std::uint64_t Record::digest_of(const Reply& reply, std::size_t skipped, std::int64_t rowid) {
+  RunningHash hash;
+  hash.add(reply.code);
+  hash.add(reply.message);
+  hash.add(static_cast<std::uint64_t>(reply.in_transaction));
+  // Where the old stream repeats a rowid from before the transaction, a new one has none or 0.
+  const auto add_rowid = [&](std::int64_t reported) {
+    if (reported != 0) rowid = reported;
+    hash.add(static_cast<std::uint64_t>(rowid));
+  };
+  for (std::size_t i = skipped; i < reply.results.size(); ++i) {
+    const StatementResult& result = reply.results[i];
+    for (const Column& column : result.columns) {
+      hash.add(column.name);
+      hash.add(column.declared_type);
+    }
+    hash.add(result.rows.digest());
+    hash.add(static_cast<std::uint64_t>(result.changes));
+    add_rowid(result.last_insert_rowid.value_or(0));
+  }
+  // INSERT OR FAIL has no result, but may have generated a key.
+  add_rowid(reply.counters ? reply.counters->last_insert_rowid : 0);
+  return hash.value();
+}
+
+bool Record::add(std::span<const Statement* const> sent, const Reply& reply, std::size_t skipped,
+                 std::int64_t rowid) {
+  // A commit that has failed a deferred constraint could succeed if it were repeated.
+  const Statement::Kind last = sent.back()->kind;
+  const bool may_commit = last == Statement::Kind::commit || last == Statement::Kind::release;
+  if (!is_repeatable(reply) || (may_commit && !reply.code.empty())) return false;
+  Entry& entry = entries_.emplace_back();
+  for (const Statement* statement : sent.subspan(skipped)) {
+    bytes_ += statement->size();
+    if (bytes_ > kRecordBytesMax || !statement->is_recordable) return false;
+    entry.statements.push_back(*statement);
+  }
+  entry.digest = digest_of(reply, skipped, rowid);
+  note_activity();
+  return true;
+}
+
+bool Record::is_stale() const {
+  return std::chrono::steady_clock::now() - active_at_ > kRecordIdleMax;
+}
+
+bool Record::has_only_locked() const {
+  return entries_.size() == 1 && entries_[0].statements.size() == 1;
+}
+
+}  // namespace lockstep::client

@@ -1,0 +1,52 @@
+// The statements of an open transaction, and a hash of all that the caller saw of each request.
+//
+// A transaction whose stream is lost runs again on a new stream. If every hash is the same, the
+// caller would have sent the same statements had it begun then, so it can continue.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include "client/stream/pipeline.h"
+
+namespace lockstep::client {
+
+class Record {
+ public:
+  struct Entry {
+    std::vector<Statement> statements;
+    std::uint64_t digest = 0;
+  };
+
+  // The arguments are the connection's when the transaction began.
+  Record(Pragmas initial_pragmas, const Counters& initial_counters)
+      : pragmas(std::move(initial_pragmas)), counters(initial_counters) {}
+
+  // Hashes a reply without its first `skipped` results, which are those of PRAGMAs before the
+  // transaction. `rowid` is the last inserted rowid before the request.
+  static std::uint64_t digest_of(const Reply& reply, std::size_t skipped, std::int64_t rowid);
+
+  // Returns false if the transaction can no longer be repeated.
+  bool add(std::span<const Statement* const> sent, const Reply& reply, std::size_t skipped,
+           std::int64_t rowid);
+  void note_activity() { active_at_ = std::chrono::steady_clock::now(); }
+
+  // The server may have forgotten whether the transaction timed out or was cancelled.
+  [[nodiscard]] bool is_stale() const;
+  // No result would show that another transaction has had the lock meanwhile.
+  [[nodiscard]] bool has_only_locked() const;
+  [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }
+
+  Pragmas pragmas;
+  Counters counters;
+
+ private:
+  std::vector<Entry> entries_;
+  std::size_t bytes_ = 0;
+  std::chrono::steady_clock::time_point active_at_;
+};
+
+}  // namespace lockstep::client

@@ -1,0 +1,104 @@
+#include "client/stream/spool.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstdlib>
+#include <cstring>
+#include <utility>
+
+namespace lockstep::client {
+namespace {
+
+constexpr std::size_t kSpoolBlockBytes = 4U << 20U;
+
+std::string temporary_folder() {
+  const char* const folder = std::getenv("TMPDIR");
+  return folder != nullptr && *folder != '\0' ? folder : "/tmp";
+}
+
+std::unexpected<Error> cannot_spool(int error) {
+  return fail(Errc::no_space, "cannot keep a large result in " + temporary_folder() + ": " +
+                                  std::strerror(error) + "; set TMPDIR to a folder with space");
+}
+
+}  // namespace
+
+Spool::File::~File() {
+  if (descriptor >= 0) ::close(descriptor);
+}
+
+// A value is stored as its type, its length and its bytes.
+Status Spool::add(const Row& row) {
+  if (row.empty() || (width_ != 0 && row.size() != width_))
+    return fail(Errc::invalid, "the rows of a result differ in width");
+  width_ = row.size();
+  if (tail_.size() >= kSpoolBlockBytes) TRY(write_block());
+  const std::size_t start = tail_.size();
+  for (const Value& value : row) {
+    const auto length = static_cast<std::uint32_t>(value.bytes.size());
+    if (length != value.bytes.size()) return fail(Errc::invalid, "a value exceeds 4 GiB");
+    tail_ += static_cast<char>(value.type);
+    tail_.append(reinterpret_cast<const char*>(&length), sizeof length).append(value.bytes);
+  }
+  digest_.add(std::string_view(tail_).substr(start));
+  return {};
+}
+
+Status Spool::write_block() {
+  if (!file_) {
+    file_ = std::make_unique<File>();
+    std::string name = temporary_folder() + "/lockstep-rows.XXXXXX";
+    file_->descriptor = ::mkostemp(name.data(), O_CLOEXEC);
+    if (file_->descriptor < 0) return cannot_spool(errno);
+    (void)::unlink(name.c_str());
+  }
+  for (std::string_view rest = tail_; !rest.empty();) {
+    const ssize_t written = ::write(file_->descriptor, rest.data(), rest.size());
+    if (written < 0 && errno != EINTR) return cannot_spool(errno);
+    if (written > 0) rest.remove_prefix(static_cast<std::size_t>(written));
+  }
+  file_->block_sizes.push_back(tail_.size());
+  tail_.clear();
+  return {};
+}
+
+Status Spool::read_block() {
+  if (!file_ || file_->blocks_read == file_->block_sizes.size()) {
+    block_ = std::exchange(tail_, {});
+    return {};
+  }
+  std::string block(file_->block_sizes[file_->blocks_read], '\0');
+  for (std::size_t filled = 0; filled < block.size();) {
+    const ssize_t got = ::pread(file_->descriptor, &block[filled], block.size() - filled,
+                                static_cast<off_t>(file_->bytes_read + filled));
+    if (got == 0 || (got < 0 && errno != EINTR))
+      return fail(Errc::io, "cannot read a large result back from " + temporary_folder() + ": " +
+                                std::strerror(got == 0 ? EIO : errno));
+    if (got > 0) filled += static_cast<std::size_t>(got);
+  }
+  ++file_->blocks_read;
+  file_->bytes_read += block.size();
+  block_ = std::move(block);
+  return {};
+}
+
+Result<bool> Spool::next(Row& row) {
+  if (position_ == block_.size()) {
+    TRY(read_block());
+    position_ = 0;
+  }
+  if (block_.empty()) return false;
+  row.resize(width_);
+  for (Value& value : row) {
+    std::uint32_t length = 0;
+    value.type = static_cast<Value::Type>(block_[position_]);
+    std::memcpy(&length, &block_[position_ + 1], sizeof length);
+    value.bytes.assign(block_, position_ + 1 + sizeof length, length);
+    position_ += 1 + sizeof length + length;
+  }
+  return true;
+}
+
+}  // namespace lockstep::client

@@ -1,0 +1,140 @@
+// A connection to a cluster that behaves like one to a SQLite file: its PRAGMAs, TEMP objects and
+// transaction last from call to call. It follows the rules of the Python client.
+//
+// A server stream that is lost is replaced by a new one with the same PRAGMAs, on which the open
+// transaction is repeated. A transaction that is lost for good refuses statements until it is
+// ended, so that its rest never commits by itself. No write commits twice.
+//
+// Calls block, and print nothing. One thread at a time may use a Stream. After fork(), an open
+// transaction stays the parent's.
+#pragma once
+
+#include <sys/types.h>
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "client/stream/call.h"
+#include "client/stream/counter_state.h"
+#include "client/stream/record.h"
+
+namespace lockstep::client {
+
+struct Outcome {
+  enum class Kind : std::uint8_t {
+    success,
+    error,      // SQLite or the server has refused the statement, and would do so again.
+    no_effect,  // The statement and its transaction had no effect, and may be run again.
+    unknown,    // A commit may or may not take effect.
+    cancelled,  // The statement and its transaction had no effect.
+  };
+  explicit operator bool() const { return kind == Kind::success; }
+
+  Kind kind = Kind::success;
+  std::string code = {};  // See docs/guide/transactions.md.
+  std::string message = {};
+  int extended_code = 0;          // SQLite's, if the server has sent it.
+  std::string reason = {};        // X-Lockstep-Reason, if the server has ended a transaction.
+  bool has_lost_objects = false;  // The TEMP objects are gone. This is reported once.
+  std::size_t succeeded = 0;      // The number of statements before the one that failed.
+};
+
+class Stream {
+ public:
+  enum class State : std::uint8_t { idle, open, failed };
+  // Gets the result of each statement that has succeeded, once and in order. It may keep the result
+  // and read the rows later, but must not use the stream.
+  using Receiver = std::function<void(StatementResult&&)>;
+
+  // Sends no request. `cluster` outlives it.
+  explicit Stream(Cluster& cluster);
+  ~Stream() { close(); }
+  Stream(const Stream&) = delete;
+  Stream& operator=(const Stream&) = delete;
+
+  // Runs any number of statements of any kind in order, until one fails. Neighbours share a request
+  // where they can, and outside a transaction also its commit. COMMIT ends a failed transaction
+  // with its error, and ROLLBACK ends any transaction even if no node can be reached.
+  Outcome run(std::span<const Statement> statements, const Receiver& receiver = {},
+              const CallOptions& options = {});
+  Outcome run(const Statement& statement, const Receiver& receiver = {},
+              const CallOptions& options = {});
+  // Compiles a statement with the current schema, and does not run it.
+  Outcome describe(std::string sql, StatementResult& description, const CallOptions& options = {});
+  // These two save a request, because the statement goes with the next one, which also reports its
+  // error. Precondition: the stream is idle.
+  void set_later(const Statement& setting);
+  void begin_later(const Statement& begin);
+  // Ends the transaction, if there is one.
+  void rollback();
+  // Rolls back, and drops the TEMP objects and counters. A later call starts with `pragmas`.
+  void close(Pragmas pragmas = {});
+  // Keeps the server from ending an idle transaction, or dropping idle TEMP objects.
+  void keep_alive();
+
+  [[nodiscard]] State state() const;
+  // Unlike the SQL functions of the same names, these survive the loss of a node.
+  [[nodiscard]] const Counters& counters() const { return counters_.values(); }
+  [[nodiscard]] const Pragmas& pragmas() const { return pragmas_; }
+  // The caller may rely on TEMP objects or attached databases.
+  [[nodiscard]] bool has_objects() const { return has_objects_ || has_lost_objects_; }
+
+ private:
+  using Sent = std::vector<const Statement*>;
+  // The statements that share a request, and how far they have come.
+  struct Batch {
+    std::span<const Statement> rest;
+    const Receiver& receiver;
+    bool commits = false;
+    bool only_reads = false;
+  };
+
+  // These decide what to send, and what the caller is told (stream.cc).
+  [[nodiscard]] std::size_t batch_size(std::span<const Statement> statements) const;
+  std::optional<Outcome> run_locally(const Statement& statement);
+  Outcome run_batch(Batch& batch, const CallOptions& options);
+  Outcome outcome_of(const Reply& reply, const Call& call);
+  void report_lost_objects(Outcome& outcome);
+  bool has_dropped_all_objects(const CallOptions& options);
+  void check_process();
+
+  // These follow the server's stream, and replace it (stream_requests.cc).
+  Reply exchange(Batch& batch, Call& call);
+  Reply send(const Batch& batch, const Sent& sent, Call& call);
+  void note_reply(const Sent& sent, const Reply& reply, const Call& call);
+  void note_stream(const Sent& sent, const Reply& reply, const Call& call);
+  std::string repeat(Call& call);
+  std::optional<std::string> send_record(Call& call);
+  void end_on_server(bool closes);
+  void replace();
+
+  Cluster& cluster_;
+  pid_t process_;
+  std::optional<std::string> baton_;
+  std::optional<std::size_t> owner_;  // The node that ran the last request.
+  std::string cluster_id_;            // Its cluster, if the server's stream still exists.
+  Pragmas pragmas_;
+  Pragmas unsent_pragmas_;
+  CounterState counters_;
+  bool has_objects_ = false;
+  bool has_lost_objects_ = false;
+  bool may_have_dropped_objects_ = false;
+  bool has_failed_keep_alive_ = false;
+
+  // These describe the current transaction.
+  std::optional<Statement> unsent_begin_;
+  bool is_open_ = false;          // The server may have a transaction for `baton_`.
+  std::optional<Record> record_;  // It has a value if the transaction can be repeated.
+  bool began_with_savepoint_ = false;
+  bool uses_writer_ = false;
+  std::optional<Outcome> failure_;
+};
+
+inline constexpr std::string_view kTransactionLost =
+    "the transaction has no effect, because it was lost, for example with its node";
+
+}  // namespace lockstep::client

@@ -1,0 +1,230 @@
+// The part of Stream that follows the server's stream, and replaces it when it is lost.
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/duration.h"
+#include "client/stream/stream.h"
+
+namespace lockstep::client {
+namespace {
+
+constexpr int kRollbackAttempts = 3;
+
+void append_each(std::vector<const Statement*>& sent, std::span<const Statement> statements) {
+  for (const Statement& each : statements) sent.push_back(&each);
+}
+
+Reply lost_transaction(std::string_view code, const std::string& cause) {
+  return {code, std::string(kTransactionLost) + cause + ". Run it again"};
+}
+
+}  // namespace
+
+// Runs at least one statement of the batch, or fails.
+Reply Stream::exchange(Batch& batch, Call& call) {
+  const bool was_open = is_open_;
+  has_failed_keep_alive_ = false;
+  while (true) {
+    if (has_lost_objects_) return {"SQLITE_ERROR", "the statement did not run"};
+    // The statements before one that calls a lost counter may make its value right again.
+    const std::span own(batch.rest.begin(), std::ranges::find_if(batch.rest, [&](const auto& each) {
+                          return !counters_.lost_in(each).empty();
+                        }));
+    if (own.empty()) return {"SQLITE_ERROR", counters_.refuse(batch.rest.front())};
+    const Pragmas pragmas = unsent_pragmas_;
+    Sent sent;
+    append_each(sent, pragmas);
+    if (unsent_begin_) sent.push_back(&*unsent_begin_);
+    const std::size_t first_own = sent.size();
+    append_each(sent, own);
+
+    Reply reply = send(batch, sent, call);
+    if (call.is_unknown) return reply;
+    if (reply.code == kClusterReplaced) {
+      replace();
+      call.cluster_id.clear();
+      if (was_open) return lost_transaction("TRANSACTION_ABORTED", ": " + reply.message);
+      continue;
+    }
+    // Only STREAM_EXPIRED proves that a commit has had no effect, and never will have.
+    if (was_open && record_ && reply.is_stream_lost && reply.results.empty() &&
+        (!batch.commits || reply.code == "STREAM_EXPIRED") && !reply.is_intended()) {
+      const std::string obstacle = repeat(call);
+      if (obstacle.empty()) continue;
+      return lost_transaction(batch.commits ? reply.code : "TRANSACTION_ABORTED", ". " + obstacle);
+    }
+    const Counters before = counters_.values();
+    note_reply(sent, reply, call);
+    const bool stands = was_open || !reply.is_transient();
+    const bool has_results = reply.results.size() > first_own;
+    if (stands || batch.commits) {
+      for (std::size_t i = first_own; i < reply.results.size(); ++i) {
+        if (sent[i]->creates_objects) (baton_ ? has_objects_ : has_lost_objects_) = true;
+        may_have_dropped_objects_ |= sent[i]->drops_objects;
+        batch.rest = batch.rest.subspan(1);
+        if (batch.receiver) batch.receiver(std::move(reply.results[i]));
+      }
+    }
+    if (stands) {
+      if (reply.has_run) unsent_begin_.reset();
+      return reply;
+    }
+    // The caller has seen nothing of this transaction, so it can start again.
+    end_on_server(false);
+    if (has_results && !batch.commits) {  // A rollback does not restore the server's counters.
+      if (has_objects_) return reply;
+      replace();
+      counters_.note_new_stream(before);
+    }
+    // STREAM_EXPIRED gives the reason for an earlier end, not for that of this statement.
+    const bool was_stopped =
+        reply.is_intended() && reply.code != "STREAM_EXPIRED" && reply.reason != "idle";
+    if (call.is_in_doubt || was_stopped || !call.wait()) return reply;
+  }
+}
+
+Reply Stream::send(const Batch& batch, const Sent& sent, Call& call) {
+  call.node = is_open_ || has_objects_ ? owner_ : std::nullopt;
+  const Pipeline request(baton_, sent);
+  if (!batch.commits) return call.send(request);
+  if (!batch.only_reads) return call.commit(request, is_open_);
+  if (!has_objects_) return call.read(request);
+  // These reads run on the writer, which would store each result with its key. The baton is
+  // accepted once and the stream's loss is an error, so none can run twice.
+  Reply reply = call.send(request);
+  call.is_in_doubt = !reply.has_run && reply.is_unsettled();
+  return reply;
+}
+
+void Stream::note_reply(const Sent& sent, const Reply& reply, const Call& call) {
+  const bool was_open = is_open_;
+  const std::size_t pragma_count = unsent_pragmas_.size();
+  const Counters before = counters_.values();
+  if (reply.has_run && reply.baton) {
+    note_stream(sent, reply, call);
+    if (reply.results.size() >= pragma_count) unsent_pragmas_.clear();
+    if (has_objects_ && (reply.code == "TRANSACTION_ABORTED" || reply.code == "OUTCOME_UNKNOWN")) {
+      end_on_server(true);
+      replace();
+    }
+  } else if (reply.has_run || reply.code == "STREAM_EXPIRED" || reply.code == "ALREADY_COMMITTED" ||
+             (reply.is_transient() && has_objects_ && !is_open_ && reply.code != "UNAVAILABLE")) {
+    replace();
+  }
+  counters_.note(sent, reply, baton_.has_value());
+  if (!is_open_ || has_objects_) {
+    record_.reset();
+  } else if (reply.has_run) {
+    if (!was_open) record_.emplace(pragmas_, before);
+    if (record_ && !record_->add(sent, reply, pragma_count, before.last_insert_rowid))
+      record_.reset();
+  }
+}
+
+void Stream::note_stream(const Sent& sent, const Reply& reply, const Call& call) {
+  baton_ = reply.baton;
+  is_open_ = reply.in_transaction;
+  owner_ = call.node;
+  cluster_id_ = call.cluster_id;
+  const auto may_lock = [](const Statement* each) {
+    return each->kind != Statement::Kind::read && each->kind != Statement::Kind::begin_deferred;
+  };
+  uses_writer_ |= reply.used_writer ? *reply.used_writer : std::ranges::any_of(sent, may_lock);
+}
+
+// Continues a lost transaction on a new stream. Returns "", or why that is not possible.
+std::string Stream::repeat(Call& call) {
+  const Counters seen = counters_.values();
+  std::optional<std::string> obstacle;
+  while (!obstacle) {
+    replace();
+    counters_.note_new_stream(record_->counters);
+    obstacle = call.wait() ? send_record(call)
+                           : "No node could repeat it within " + to_string(call.timeout());
+  }
+  if (obstacle->empty()) {
+    unsent_pragmas_.clear();
+  } else {
+    end_on_server(false);
+    replace();
+    counters_.note_new_stream(seen);
+  }
+  return *obstacle;
+}
+
+// Returns what repeat() does, or nothing if another attempt may succeed. It sends one request at a
+// time, so that nothing runs after a result has differed.
+std::optional<std::string> Stream::send_record(Call& call) {
+  call.node.reset();
+  for (const Record::Entry& entry : record_->entries()) {
+    for (const Statement& each : entry.statements)
+      if (const std::string name = counters_.lost_in(each); !name.empty())
+        return "The client cannot repeat it, because it calls " + name + "()";
+    const bool is_first = &entry == record_->entries().data();
+    Sent sent;
+    if (is_first) append_each(sent, record_->pragmas);
+    const std::size_t skipped = sent.size();
+    append_each(sent, entry.statements);
+    const Reply reply = call.send(Pipeline(baton_, sent));
+    if (reply.baton) note_stream(sent, reply, call);
+    if (reply.code == kClusterReplaced)
+      return "The client cannot repeat it, because " + reply.message;
+    if (reply.is_stream_lost) return std::nullopt;
+    if (is_first ? reply.is_transient() : reply.is_unsettled()) {
+      end_on_server(false);
+      return std::nullopt;
+    }
+    if (Record::digest_of(reply, skipped, counters_.values().last_insert_rowid) != entry.digest)
+      return "When the client repeated it, its results differed" +
+             (reply.code.empty() ? "" : ": " + reply.message);
+    counters_.note(sent, reply, true);
+  }
+  return "";
+}
+
+// Tries only briefly, because the server ends a transaction whose client is silent.
+void Stream::end_on_server(bool closes) {
+  if (!is_open_ && !(closes && has_objects_)) return;
+  const Statement undo("ROLLBACK");
+  const Pipeline request(baton_, std::array{&undo}, closes);
+  Reply reply;
+  for (int i = 0; i < kRollbackAttempts; ++i) {
+    Call call(cluster_, {}, cluster_id_);
+    call.node = owner_;
+    reply = call.attempt_briefly(request);
+    if (reply.has_run || !reply.is_unsettled() || call.met_silence) break;
+  }
+  // The ROLLBACK of a lost stream succeeds, but its new baton has no TEMP objects.
+  if (!reply.baton || reply.in_transaction || reply.is_transient() ||
+      (has_objects_ && reply.has_new_stream))
+    return replace();
+  baton_ = reply.baton;
+  is_open_ = false;
+}
+
+// After a failure the baton stays, so the next statement meets the loss and deals with it.
+void Stream::keep_alive() {
+  check_process();
+  if ((!is_open_ && !has_objects_) || has_failed_keep_alive_) return;
+  Call call(cluster_, {}, cluster_id_);
+  call.node = owner_;
+  const Reply reply = call.attempt_briefly(Pipeline(baton_, {}));
+  has_failed_keep_alive_ = !reply.baton || reply.has_new_stream || reply.in_transaction != is_open_;
+  if (reply.is_intended()) record_.reset();
+  if (has_failed_keep_alive_) return;
+  baton_ = reply.baton;
+  if (record_) record_->note_activity();
+}
+
+void Stream::replace() {
+  baton_.reset();
+  owner_.reset();
+  cluster_id_.clear();
+  is_open_ = false;
+  unsent_pragmas_ = pragmas_;
+  has_lost_objects_ |= std::exchange(has_objects_, false);
+  counters_.note_new_stream(counters_.values());
+}
+
+}  // namespace lockstep::client

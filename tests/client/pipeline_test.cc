@@ -1,0 +1,89 @@
+#include "client/stream/pipeline.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <vector>
+
+namespace lockstep::client {
+namespace THIS_FILE {
+
+using Kind = Statement::Kind;
+using Type = Value::Type;
+
+std::string response(const std::string& result) {
+  return R"({"baton":"b","results":[{"type":"ok","response":{"type":"execute","result":)" + result +
+         R"(}},{"type":"ok","response":{"is_autocommit":true}}]})";
+}
+
+Result<Reply> read_bytewise(const std::string& body, std::size_t statements = 1) {
+  ReplyReader reader(statements);
+  for (const char& byte : body) TRY(reader.put({&byte, 1}));
+  return reader.finish();
+}
+
+std::vector<Row> all_of(Spool& spool) {
+  std::vector<Row> rows;
+  for (Row row; spool.next(row).value();) rows.push_back(row);
+  return rows;
+}
+
+TEST(Statement, is_classified_whatever_its_spelling) {
+  EXPECT_EQ(Statement("\xEF\xBB\xBF; /* x */ end TRANSACTION;").kind, Kind::commit);
+  EXPECT_EQ(Statement("WITH c AS (SELECT 1) SELECT replace(1, 2, 3)").kind, Kind::read);
+  EXPECT_EQ(Statement("WITH c AS (SELECT 1) DELETE FROM t").kind, Kind::write);
+  EXPECT_EQ(Statement("ROLLBACK TRANSACTION TO s").kind, Kind::rollback_to);
+  EXPECT_EQ(Statement("BEGIN nonsense").kind, Kind::begin);
+  EXPECT_EQ(Statement("PRAGMA main.user_version = 1").kind, Kind::write);
+  EXPECT_TRUE(Statement("PRAGMA [Query_Only](+0x1)").turns_on);
+  EXPECT_TRUE(Statement("CREATE VIRTUAL TABLE IF NOT EXISTS \"Temp\".t USING x").creates_objects);
+  EXPECT_FALSE(Statement("CREATE TABLE temp(a)").creates_objects);
+  EXPECT_TRUE(Statement("CREATE TABLE t AS SELECT Changes ()").counters.any());
+  EXPECT_TRUE(Statement("SELECT 'changes()'").counters.none());
+  EXPECT_TRUE(Statement("INSERT INTO changes(a) VALUES (1)").counters.none());
+}
+
+TEST(Pipeline, arguments_keep_their_types_and_bytes) {
+  const Row values{{},
+                   {Type::integer, "-1"},
+                   {Type::real, "1e999"},
+                   {Type::text, "\xff"},
+                   {Type::text, std::string("\"\0", 2)},
+                   {Type::blob, "a"}};
+  EXPECT_EQ(Statement("SELECT ?", values).arguments,
+            R"({"type":"null"},{"type":"integer","value":"-1"},{"type":"float","value":1e999},)"
+            R"({"type":"text","base64":"/w=="},{"type":"text","value":"\"\u0000"},)"
+            R"({"type":"blob","base64":"YQ=="})");
+}
+
+TEST(ReplyReader, puts_the_parts_before_the_remaining_rows) {
+  auto reply = read_bytewise(
+      "[[{\"type\":\"integer\",\"value\":\"1\"}],[{\"type\":\"null\"}]]\n" +
+      response(R"({"cols":[{"name":"a"}],"rows":[[{"type":"text","value":"?","base64":"/A"}]]})"));
+  ASSERT_TRUE(reply) << reply.error().text;
+  EXPECT_EQ(
+      all_of(reply->results.at(0).rows),
+      (std::vector<Row>{Row{Value{Type::integer, "1"}}, Row(1), Row{Value{Type::text, "\xfc"}}}));
+}
+
+TEST(ReplyReader, refuses_a_response_that_does_not_fit_its_request) {
+  const std::string empty = response(R"({"cols":[],"rows":[]})");
+  EXPECT_TRUE(read_bytewise(empty));
+  EXPECT_FALSE(read_bytewise(empty, 2));
+  EXPECT_FALSE(read_bytewise(empty.substr(0, empty.size() - 1)));
+  EXPECT_FALSE(read_bytewise(response(R"({"cols":[],"rows":[[{"type":"null"}]]})")));
+  EXPECT_FALSE(
+      read_bytewise(response(R"({"cols":[{}],"rows":[[{"type":"integer","value":"x"}]]})")));
+  EXPECT_FALSE(read_bytewise(R"({"results":[]})", 0));
+}
+
+TEST(Spool, returns_rows_that_went_through_its_file) {
+  std::vector<Row> rows;
+  Spool spool;
+  for (char fill = 'a'; fill < 'k'; ++fill)
+    ASSERT_TRUE(spool.add(rows.emplace_back(Row{{Type::blob, std::string(1U << 20U, fill)}, {}})));
+  EXPECT_TRUE(all_of(spool) == rows);
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::client
