@@ -82,8 +82,29 @@ void World::recover_all(const std::vector<Duration>& restart_after) {
   allow_recovery();
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     crash(i, {}, restart_after[i]);
+    lives_[i].repeated_peers_file = machines_[i]->peers_file();
     machines_[i]->set_peers_file(file + "]\n");
   }
+}
+
+bool World::repeat_missed_recovery() {
+  static_assert(excluded("a node that takes two forced recoveries for one"));
+  const auto led_by = leader();
+  if (!led_by || violations_.any()) return false;
+  const ClusterId current = machines_[*led_by]->node().cluster_id();
+  bool has_repeated = false;
+  for (std::size_t i = 0; i < machines_.size(); ++i) {
+    Machine& machine = *machines_[i];
+    if (!lives_[i].repeated_peers_file || !machine.running() || machine.peers_file() ||
+        !machine.node().was_recovered() || machine.node().cluster_id() == current)
+      continue;
+    trace_.emit(EventKind::admin, "forced_recovery", i);
+    allow_recovery();
+    crash(i, {}, milliseconds(1));
+    machine.set_peers_file(std::exchange(lives_[i].repeated_peers_file, std::nullopt));
+    has_repeated = true;
+  }
+  return has_repeated;
 }
 
 void World::allow_recovery() {

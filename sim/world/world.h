@@ -121,6 +121,10 @@ class World final : public MachineHost {
   // All machines are stopped, and started again with a file that names all of them; it goes when it
   // has served.
   void recover_all(const std::vector<Duration>& restart_after);
+  // A node that gets raft/peers.json while it still has that file takes two recoveries for one. If
+  // this has left it with the first one's cluster ID, starts it with the file once more, as its log
+  // tells the operator to. Returns whether there was such a node.
+  bool repeat_missed_recovery();
   // Ends all faults: links, disks and clocks are sound, every machine runs.
   void heal();
   // Takes back what lasts of heal(): frames and requests are lost and late again, and nobody starts
@@ -270,6 +274,7 @@ class World final : public MachineHost {
  private:
   struct Life {
     std::optional<raft::Membership> recover_members;
+    std::optional<std::string> repeated_peers_file;  // It still had this file at the last recovery.
     bool is_member = false;      // its log has once named members, since its disk was new
     bool holds_members = false;  // and these are durable
     bool lost = false;

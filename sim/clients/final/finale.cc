@@ -197,6 +197,7 @@ void check_all_answered(World& world) {
 bool converge(World& world, Duration bound) {
   world.violations().judged("no progress");
   if (world.run_until([&world] { return world.converged(); }, bound)) return true;
+  if (world.repeat_missed_recovery()) return converge(world, bound);
   world.violations().report(world.now(), "no progress",
                             fmt::format("the cluster did not converge within {} s: {}",
                                         bound / seconds(1), world.progress_text()));
