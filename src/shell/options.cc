@@ -126,9 +126,7 @@ constexpr Flag kFlags[] = {
        return {};
      }},
     {"t", "http-timeout", "DURATION",
-     "how long to wait for data from a node; 0 waits forever (default 30s, but a statement waits "
-     "while its node is healthy)",
-     set_timeout},
+     "how long to wait for data; 0 waits forever (default 30s; no limit for SQL)", set_timeout},
     {"e", "execute", "SQL", "run SQL or a dot-command and exit; repeatable; implies -b",
      [](Line& line, const std::string& value) -> Status {
        line.options.execute.push_back(value);

@@ -128,7 +128,7 @@ Reply Call::reply_of(const NetworkError& error, Mode mode) {
   const std::string& text = error.cause.text;
   // The socket is closed, and with it the stream. Only a key can tell what a write has done.
   if (error.cause.code == Errc::no_space)
-    return {mode == Mode::read ? "RESPONSE_TOO_LARGE" : "OUTCOME_UNKNOWN", text};
+    return {mode == Mode::commit ? "OUTCOME_UNKNOWN" : "RESPONSE_TOO_LARGE", text};
   if (error.is_silence || !is_cancelled()) cluster_.report_failure(*node, error.is_silence, "");
   met_silence |= error.is_silence;
   if (error.is_silence && error.was_sent && options_.waiting.silence && mode != Mode::brief) {
@@ -145,7 +145,7 @@ Reply Call::reply_of(const NetworkError& error, Mode mode) {
 
 Reply Call::send(const Pipeline& request) {
   while (true) {
-    Reply reply = attempt(request, "");
+    Reply reply = attempt(request, "", Mode::without_key);
     if (reply.has_run || !reply.is_unsettled() || !wait()) return reply;
   }
 }

@@ -54,9 +54,9 @@ class Call {
   bool is_unknown = false;   // A commit may or may not take effect.
 
  private:
-  enum class Mode : std::uint8_t { brief, read, other };
+  enum class Mode : std::uint8_t { brief, read, without_key, commit };
 
-  Reply attempt(const Pipeline& request, const std::string& key, Mode mode = Mode::other);
+  Reply attempt(const Pipeline& request, const std::string& key, Mode mode = Mode::commit);
   Reply post(const Pipeline& request, const std::string& key, Mode mode);
   Reply reply_of(const NetworkError& error, Mode mode);
   Reply use_up(const std::string& key);
