@@ -52,7 +52,7 @@ std::string CounterState::lost_in(const Statement& statement) const {
 std::string CounterState::refuse(const Statement& statement) {
   const std::string name = lost_in(statement);
   const std::string loss = "the statement did not run, because the value of " + name +
-                           "() was lost with a node or a response; ";
+                           "() was lost when the connection had to be replaced; ";
   if (name != kCounterNames[kTotalChanges]) return loss + "use RETURNING, or look the row up";
   lost_.reset(kTotalChanges);
   return loss + "it counts from 0 again";

@@ -5,6 +5,7 @@
 
 #include "client/stream/sql_tokens.h"
 #include "shell/sql/shown.h"
+#include "shell/sql/temp_names.h"
 #include "shell/util/kind.h"
 #include "shell/util/text.h"
 
@@ -193,6 +194,8 @@ bool Connection::run(const ScriptTransaction& transaction, bool commits) {
     if (is_final || !backoff.wait(session_.stop)) break;
   }
   last_request_ = SteadyClock::now();
+  // The rollback has dropped the objects that the transaction created.
+  if (!outcome && !had_objects && has_objects()) stream_->close(stream_->pragmas());
   if (!outcome && commits && gives_way(outcome, statements)) return false;
   for (const client::Statement& each : stream_->pragmas())
     if (each.pragma != "foreign_keys") client::set_pragma(session_.pragmas, each);
@@ -247,8 +250,7 @@ bool Connection::gives_way(const Outcome& outcome, std::span<const client::State
   const bool only_reads = std::ranges::all_of(statements, is_read);
   if (!is_limit_of_streams || outcome.kind == Outcome::Kind::unknown || has_objects() ||
       outcome.has_lost_objects || needs_earlier_counters(statements) ||
-      (session_.is_query_only() && !only_reads) ||
-      std::ranges::any_of(statements, &client::Statement::creates_objects))
+      (session_.is_query_only() && !only_reads) || !lasting_temp_names(statements).empty())
     return false;
   // The stream's counters will miss what the request writes.
   if (!only_reads && outcome.code != "SQLITE_AUTH") stream_->close(stream_->pragmas());
@@ -259,8 +261,11 @@ bool Connection::gives_way(const Outcome& outcome, std::span<const client::State
 std::string Connection::explain(const Outcome& outcome) {
   was_unavailable_ = outcome.code == "UNAVAILABLE" || outcome.kind == Outcome::Kind::unknown;
   std::string text = outcome.message;
-  if (outcome.kind == Outcome::Kind::cancelled && !session_.is_interrupted())
-    text += "; it was cancelled and had no effect. Raise -t, or leave it out";
+  if (session_.settings.has_timeout && outcome.kind != Outcome::Kind::error &&
+      text.contains("timed out after")) {
+    if (outcome.kind == Outcome::Kind::cancelled) text += "; it was cancelled and had no effect";
+    text += ". Raise -t, or leave it out";
+  }
   if ((outcome.code == "RESPONSE_TOO_LARGE" || text == "result too large") && has_objects())
     text += ". A session with TEMP objects or attached databases has a limit of 64 MiB";
   if (outcome.has_lost_objects) {

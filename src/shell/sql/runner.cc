@@ -1,6 +1,7 @@
 #include "shell/sql/runner.h"
 
 #include <algorithm>
+#include <set>
 #include <span>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "base/utf8.h"
 #include "client/stream/system_tables.h"
 #include "shell/sql/requests.h"
+#include "shell/sql/temp_names.h"
 #include "shell/util/input_file.h"
 #include "shell/util/text.h"
 
@@ -183,13 +185,10 @@ void Runner::commit() {
   if (statements.empty()) return;
   const std::uint64_t failures = session_.failures();
   if (std::ranges::any_of(statements, fills_internal_table, &client::Statement::sql)) {
-    Status loaded = check_outside();
-    if (loaded && has_objects())
-      loaded =
-          fail(Errc::invalid, "this dump cannot see the session's TEMP objects; drop them first");
-    if (loaded) loaded = commit_as_dump(session_, transaction);
-    if (!loaded) session_.report_failure(loaded.error());
+    if (const Status loaded = load_dump(transaction); !loaded)
+      session_.report_failure(loaded.error());
   } else if (wants_stream(statements) && connection_.run(transaction, true)) {
+    if (session_.failures() != failures) stop_if_tables_are_exposed(statements);
     return;
   } else {
     commit_by_request(session_, transaction);
@@ -197,6 +196,32 @@ void Runner::commit() {
   // SQLite ignores this PRAGMA inside a transaction.
   std::erase_if(statements, [](const auto& each) { return each.pragma == "foreign_keys"; });
   if (session_.failures() == failures) remember_pragmas(statements);
+}
+
+Status Runner::load_dump(const ScriptTransaction& transaction) {
+  TRY(check_outside());
+  if (has_objects()) {
+    std::set<std::string> tables;
+    for (const client::Statement& each : transaction.statements)
+      tables.insert(TableAction::of(first_tokens(each.sql)).table);
+    for (const std::string& table : tables)
+      if (!table.starts_with("sqlite_")) TRY(check_no_object_for(table));
+  }
+  return commit_as_dump(session_, transaction);
+}
+
+// In sqlite3, the TEMP tables of a transaction with an error would still hide their namesakes.
+void Runner::stop_if_tables_are_exposed(std::span<const client::Statement> failed) {
+  for (const std::string& name : lasting_temp_names(failed)) {
+    if (session_.has_lost_objects || session_.settings.bail) return;
+    const auto namesakes = session_.rows_of(
+        "SELECT 1 FROM sqlite_master WHERE name = " + literal(name) + " COLLATE NOCASE");
+    if (namesakes && namesakes->empty()) continue;
+    session_.has_lost_objects = true;
+    session_.report_error("the TEMP object " + quoted_name(name) +
+                          " was rolled back. The rest of the input is skipped, because it could "
+                          "change another table of that name");
+  }
 }
 
 // The transaction runs only if it would print rows or set a PRAGMA, as a trial run does.

@@ -50,6 +50,8 @@ class Runner {
   void keep(const Statement& statement, Kind kind);
   void spoil(std::string_view why);
   void commit();
+  Status load_dump(const ScriptTransaction& transaction);
+  void stop_if_tables_are_exposed(std::span<const client::Statement> failed);
   void roll_back();
   void remember_pragmas(std::span<const client::Statement> statements);
 
