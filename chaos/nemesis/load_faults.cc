@@ -49,7 +49,7 @@ class Crowd {
 
  private:
   static constexpr std::size_t kSize = 32;
-  static constexpr client::Patience kSoon{.silence = seconds(3)};
+  static inline const client::Patience kSoon{.silence = seconds(3)};
 
   static Status receive_response(client::Link& link) {
     const client::Receiver keep_body;

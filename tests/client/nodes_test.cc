@@ -10,7 +10,7 @@
 namespace lockstep::client {
 namespace THIS_FILE {
 
-constexpr Patience kPatience{.silence = seconds(10), .stop = -1};
+const Patience kPatience{.silence = seconds(10), .stop = -1};
 
 SmallServer::Answer says(int status, const std::string& body, const std::string& headers = "") {
   return [=](const SmallServer::Asked&) { return SmallServer::answer(status, body, headers); };

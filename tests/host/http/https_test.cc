@@ -23,7 +23,7 @@
 namespace lockstep::host {
 namespace THIS_FILE {
 
-constexpr client::Patience kPatience{.silence = seconds(10)};
+const client::Patience kPatience{.silence = seconds(10)};
 
 class HttpsTest : public HttpServerTest {
  protected:
