@@ -25,7 +25,7 @@ std::string grammar(Rng& rng) {
   std::vector<std::uint8_t> bytes(kBytesPerStatement);
   for (std::uint8_t& byte : bytes) byte = static_cast<std::uint8_t>(rng.below(256));
   Choices choices(bytes.data(), bytes.size());
-  return quoted(grammar_statement(choices));
+  return sim::quoted(grammar_statement(choices));
 }
 
 // What the grammar leaves to others: parameters, counters of the connection, long rows.
@@ -90,7 +90,7 @@ std::string any_setup(Act act) {
   std::string body = "[";
   for (const std::string& statement : act == Act::any ? grammar_schema() : orders_schema()) {
     if (body.size() > 1) body += ",";
-    body += quoted(statement);
+    body += sim::quoted(statement);
   }
   return body + "]";
 }
