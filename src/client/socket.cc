@@ -23,6 +23,18 @@ int poll_limit(Duration silence) {
   return static_cast<int>(std::min<std::int64_t>(ms, std::numeric_limits<int>::max()));
 }
 
+// A signal does not restart the time, which a profiler's timer would otherwise keep from ending.
+int poll_through_signals(std::array<pollfd, 2>& entries, Duration silence) {
+  const auto start = std::chrono::steady_clock::now();
+  for (Duration left = silence;;) {
+    const int found = ::poll(entries.data(), entries.size(), poll_limit(left));
+    if (found >= 0 || errno != EINTR) return found;
+    if (silence <= Duration{}) continue;
+    left = silence - (std::chrono::steady_clock::now() - start);
+    if (left <= Duration{}) return 0;
+  }
+}
+
 // Errc::refused: `why` nobody answered there.
 Status connect_one(const Socket& socket, const addrinfo& place, const Patience& patience) {
   if (::connect(socket.descriptor(), place.ai_addr, place.ai_addrlen) == 0) return {};
@@ -46,9 +58,8 @@ Result<short> wait_for(int descriptor, short events, const Patience& patience) {
   std::array<pollfd, 2> entries{{{descriptor, events, 0}, {patience.stop, POLLIN, 0}}};
   int found = 0;
   do {
-    found = ::poll(entries.data(), entries.size(), poll_limit(patience.silence));
-  } while ((found < 0 && errno == EINTR) ||
-           (found == 0 && patience.waits_longer && patience.waits_longer()));
+    found = poll_through_signals(entries, patience.silence);
+  } while (found == 0 && patience.waits_longer && patience.waits_longer());
   if (found < 0) return fail(Errc::io, std::string("poll: ") + std::strerror(errno));
   if (found == 0)
     return fail(Errc::timeout,
