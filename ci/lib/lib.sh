@@ -59,7 +59,8 @@ build_preset() {
 
 # Names like bin/lockstepd: what a build folder links, but for the tests.
 programs_of() {
-  ninja -C "$1" -t targets all | sed -n 's|^\(bin/lockstep[a-z-]*\): CXX_EXECUTABLE_LINKER.*|\1|p'
+  ninja -C "$1" -t targets all | sed -n -e 's|^\(bin/lockstep[a-z-]*\): CXX_EXECUTABLE_LINKER.*|\1|p' \
+    -e 's|^\(lockstep-library\): phony$|\1|p'
 }
 
 # cached_option FOLDER NAME: the value of a CMake variable in a build folder, or nothing.

@@ -6,7 +6,7 @@ cmake_path(APPEND tools_folder libexec lockstep)
 
 # For each manual page: the line of its NAME section, then the subcommands that have a help text of their own.
 set(manual_lockstepd "run a node of a replicated SQLite database" import restore)
-set(manual_lockstep "SQL shell for Lockstep and rqlite" certs)
+set(manual_lockstep "SQL shell for Lockstep and rqlite" certs run)
 set(manual_lockstep-sim "test Lockstep in a deterministic simulation" merge serve test)
 set(manual_lockstep-check "check client histories for linearizability and isolation")
 set(manual_lockstep-chaos "inject faults into a real Lockstep cluster")

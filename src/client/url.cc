@@ -5,7 +5,6 @@
 #include <charconv>
 
 namespace lockstep::client {
-namespace {
 
 std::string percent_decoded(std::string_view text) {
   std::string out;
@@ -22,6 +21,8 @@ std::string percent_decoded(std::string_view text) {
   }
   return out;
 }
+
+namespace {
 
 // The length of "scheme://" at the start of `text`, or 0.
 std::size_t scheme_length(std::string_view text) {

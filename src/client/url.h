@@ -23,6 +23,9 @@ struct NodeUrl {
 // Fails with Errc::invalid. `default_port` applies if the address has no port.
 Result<NodeUrl> parse_node_url(std::string_view text, const std::string& default_port);
 
+// A percent sign that two hexadecimal digits do not follow stays as it is.
+std::string percent_decoded(std::string_view text);
+
 // Splits a comma-separated list and drops empty entries. A comma in a URL's password is kept.
 std::vector<std::string_view> split_node_list(std::string_view list);
 

@@ -264,7 +264,8 @@ std::string usage(std::string_view program) {
       "SQLite file\n       " +
       std::string(program) +
       " restore --archive FILE ... search, verify or restore an archive\n       " +
-      std::string(program) + " certs DIR [NAME...]       create certificates for TLS\n\n";
+      std::string(program) + " certs DIR [NAME...]       create certificates for TLS\n       " +
+      std::string(program) + " run ... -- COMMAND        run a SQLite program on a cluster\n\n";
   for (const Flag& each : kFlags) {
     std::string flag = "  -" + std::string(each.letter) + ", --" + std::string(each.name) + ' ' +
                        std::string(each.argument);

@@ -14,6 +14,7 @@
 #include "shell/certs.h"
 #include "shell/commands/shell.h"
 #include "shell/options.h"
+#include "shell/run.h"
 #include "shell/terminal.h"
 #include "shell/util/text.h"
 
@@ -99,11 +100,12 @@ int run_in_lockstepd(const std::string& program, char** arguments) {
 int main(int argc, char** argv) {
   // Nodes speak UTF-8, whatever the user's locale is.
   (void)std::setlocale(LC_CTYPE, "C.UTF-8");
-  // A write beyond `ulimit -f` then fails with EFBIG, which is reported.
-  (void)std::signal(SIGXFSZ, SIG_IGN);
   const std::string path = argc > 0 ? argv[0] : "lockstep";
   const std::string program = path.substr(path.rfind('/') + 1);
   const std::string_view verb = argc > 1 ? argv[1] : "";
+  if (verb == "run") return run_command(program, argv + 2);
+  // A write beyond `ulimit -f` then fails with EFBIG, which is reported.
+  (void)std::signal(SIGXFSZ, SIG_IGN);
   if (verb == "import" || verb == "restore") return run_in_lockstepd(program, argv);
   const std::vector<std::string> arguments(argv + 1, argv + argc);
   if (!arguments.empty() && arguments[0] == "certs")

@@ -82,6 +82,8 @@ class Stream {
   [[nodiscard]] const Pragmas& pragmas() const { return pragmas_; }
   // The caller may rely on TEMP objects or attached databases.
   [[nodiscard]] bool has_objects() const { return has_objects_ || has_lost_objects_; }
+  // The node that ran the last statement knows the option c-api, so the counters are exact.
+  [[nodiscard]] bool has_c_api() const { return has_c_api_; }
 
  private:
   using Sent = std::vector<const Statement*>;
@@ -120,6 +122,7 @@ class Stream {
   Pragmas pragmas_;
   Pragmas unsent_pragmas_;
   CounterState counters_;
+  bool has_c_api_ = false;
   bool has_objects_ = false;
   bool has_lost_objects_ = false;
   bool may_have_dropped_objects_ = false;

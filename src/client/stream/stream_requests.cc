@@ -125,6 +125,7 @@ void Stream::note_reply(const Sent& sent, const Reply& reply, const Call& call) 
 void Stream::note_stream(const Sent& sent, const Reply& reply, const Call& call) {
   baton_ = reply.baton;
   is_open_ = reply.in_transaction;
+  has_c_api_ = reply.counters.has_value();
   owner_ = call.node;
   cluster_id_ = call.cluster_id;
   const auto may_lock = [](const Statement* each) {

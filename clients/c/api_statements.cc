@@ -1,0 +1,110 @@
+// The functions of SQLite's API that prepare, step and end a statement.
+#include <cstdint>
+#include <string_view>
+
+#include "connection.h"
+
+namespace lockstep::library {
+namespace {
+
+int prepare_utf8(Connection& connection, const char* text, int size, Statement::Use use,
+                 sqlite3_stmt** handle, const char** tail) {
+  *handle = nullptr;
+  if (text == nullptr) return SQLITE_MISUSE;
+  const std::string_view sql =
+      first_statement(text, size < 0 ? SIZE_MAX : static_cast<std::size_t>(size));
+  if (tail != nullptr) *tail = text + sql.size();
+  return connection.locked([&] { return connection.prepare(sql, use, *handle); });
+}
+
+int prepare_utf16(Connection& connection, const void* text, int size, Statement::Use use,
+                  sqlite3_stmt** handle, const void** tail) {
+  *handle = nullptr;
+  if (text == nullptr) return SQLITE_MISUSE;
+  const char* const bytes = static_cast<const char*>(text);
+  int length = 0;
+  while ((size < 0 || length + 1 < size) && (bytes[length] != 0 || bytes[length + 1] != 0))
+    length += 2;
+  char* const utf8 = shim_to_utf8(text, length);
+  if (utf8 == nullptr) return SQLITE_NOMEM;
+  const char* rest = nullptr;
+  const int code = prepare_utf8(connection, utf8, -1, use, handle, &rest);
+  // The tail is counted from the end, because the conversion drops a byte order mark.
+  for (; *rest != '\0'; ++rest) {
+    const auto byte = static_cast<unsigned char>(*rest);
+    if ((byte & 0xc0U) != 0x80U) length -= byte >= 0xf0U ? 4 : 2;
+  }
+  if (tail != nullptr) *tail = bytes + length;
+  sqlite3_free(utf8);
+  return code;
+}
+
+}  // namespace
+
+extern "C" {
+
+int sqlite3_prepare(sqlite3* db, const char* sql, int size, sqlite3_stmt** handle,
+                    const char** tail) {
+  Connection* const connection = Connection::of(db);
+  if (connection == nullptr) return local_sqlite3_prepare(db, sql, size, handle, tail);
+  return prepare_utf8(*connection, sql, size, Statement::Use::legacy, handle, tail);
+}
+
+int sqlite3_prepare_v2(sqlite3* db, const char* sql, int size, sqlite3_stmt** handle,
+                       const char** tail) {
+  Connection* const connection = Connection::of(db);
+  if (connection == nullptr) return local_sqlite3_prepare_v2(db, sql, size, handle, tail);
+  return prepare_utf8(*connection, sql, size, Statement::Use::prepared, handle, tail);
+}
+
+int sqlite3_prepare_v3(sqlite3* db, const char* sql, int size, unsigned flags,
+                       sqlite3_stmt** handle, const char** tail) {
+  Connection* const connection = Connection::of(db);
+  if (connection == nullptr) return local_sqlite3_prepare_v3(db, sql, size, flags, handle, tail);
+  return prepare_utf8(*connection, sql, size, Statement::Use::prepared, handle, tail);
+}
+
+int sqlite3_prepare16(sqlite3* db, const void* sql, int size, sqlite3_stmt** handle,
+                      const void** tail) {
+  Connection* const connection = Connection::of(db);
+  if (connection == nullptr) return local_sqlite3_prepare16(db, sql, size, handle, tail);
+  return prepare_utf16(*connection, sql, size, Statement::Use::legacy, handle, tail);
+}
+
+int sqlite3_prepare16_v2(sqlite3* db, const void* sql, int size, sqlite3_stmt** handle,
+                         const void** tail) {
+  Connection* const connection = Connection::of(db);
+  if (connection == nullptr) return local_sqlite3_prepare16_v2(db, sql, size, handle, tail);
+  return prepare_utf16(*connection, sql, size, Statement::Use::prepared, handle, tail);
+}
+
+int sqlite3_prepare16_v3(sqlite3* db, const void* sql, int size, unsigned flags,
+                         sqlite3_stmt** handle, const void** tail) {
+  Connection* const connection = Connection::of(db);
+  if (connection == nullptr) return local_sqlite3_prepare16_v3(db, sql, size, flags, handle, tail);
+  return prepare_utf16(*connection, sql, size, Statement::Use::prepared, handle, tail);
+}
+
+int sqlite3_step(sqlite3_stmt* handle) {
+  Connection* const connection = Connection::of(handle);
+  if (connection == nullptr) return local_sqlite3_step(handle);
+  return connection->locked([&] { return connection->statement(handle).step(); });
+}
+
+int sqlite3_reset(sqlite3_stmt* handle) {
+  Connection* const connection = Connection::of(handle);
+  if (connection == nullptr) return local_sqlite3_reset(handle);
+  return connection->locked([&] { return connection->statement(handle).reset(); });
+}
+
+int sqlite3_finalize(sqlite3_stmt* handle) {
+  Connection* const connection = Connection::of(handle);
+  if (connection == nullptr) return local_sqlite3_finalize(handle);
+  const int code = connection->locked([&] { return connection->forget(handle); });
+  // After sqlite3_close_v2(), this may destroy the connection.
+  local_sqlite3_finalize(handle);
+  return code;
+}
+
+}  // extern "C"
+}  // namespace lockstep::library

@@ -1,0 +1,34 @@
+#include "errors.h"
+
+namespace lockstep::library {
+namespace {
+
+int code_of_refusal(const client::Outcome& outcome) {
+  // A number from the network must not pass for success or for a row.
+  const int primary = outcome.extended_code & 0xff;
+  if (outcome.extended_code > 0 && primary >= SQLITE_ERROR && primary <= SQLITE_NOTADB)
+    return outcome.extended_code;
+  const std::string& code = outcome.code;
+  if (code == "UNAUTHORIZED") return SQLITE_AUTH;
+  if (code == "WRONG_CLUSTER" || code == "TLS_REFUSED" || code == "NOT_LOCKSTEP")
+    return SQLITE_CANTOPEN;
+  return code == "REQUEST_TOO_LARGE" ? SQLITE_TOOBIG : SQLITE_ERROR;
+}
+
+}  // namespace
+
+Verdict verdict_of(const client::Outcome& outcome, bool in_transaction) {
+  using enum client::Outcome::Kind;
+  if (outcome.kind == success) return {};
+  if (outcome.kind == unknown) return {SQLITE_IOERR, outcome.message};
+  // The loss is reported once, and a program would repeat a busy statement without a look.
+  if (outcome.has_lost_objects) return {SQLITE_ERROR, outcome.message};
+  if (outcome.kind == cancelled) return {SQLITE_INTERRUPT};
+  if (outcome.kind == error) return {code_of_refusal(outcome), outcome.message};
+  // Frameworks recognise a retryable error by these words.
+  const std::string locked = "database is locked";
+  return {in_transaction ? SQLITE_BUSY_SNAPSHOT : SQLITE_BUSY,
+          outcome.message.starts_with(locked) ? outcome.message : locked + ": " + outcome.message};
+}
+
+}  // namespace lockstep::library

@@ -1,0 +1,163 @@
+#include "process.h"
+
+#include <openssl/ssl.h>
+#include <pthread.h>
+#include <sys/stat.h>
+
+#include <cstdio>
+#include <cstdlib>
+#include <exception>
+#include <map>
+#include <optional>
+#include <set>
+#include <vector>
+
+#include "background.h"
+#include "client/stream/database_paths.h"
+#include "client/stream/shared_lock.h"
+#include "session.h"
+
+namespace lockstep::library {
+namespace {
+
+constexpr Duration kExitWait = seconds(1);
+
+std::string variable(const char* name) {
+  const char* const value = ::secure_getenv(name);
+  return value != nullptr ? value : "";
+}
+
+struct Process {
+  const bool is_configured = ::secure_getenv(client::kDatabasesVariable) != nullptr;
+  const Result<client::DatabasePaths> paths = client::parse_database_paths(
+      variable(client::kDatabasesVariable), variable(client::kLocalVariable));
+  const std::string password = variable("LOCKSTEP_PASSWORD");
+  std::mutex mutex;
+  std::map<std::string, Database> databases;  // By path, from their first use.
+  std::set<std::shared_ptr<Session>> sessions;
+};
+
+Process& process() {
+  static Process& state = *new Process;
+  return state;
+}
+
+// A daemon may close all that it has inherited, and then reuse the numbers of the idle sockets.
+void start_child() {
+  for (auto& [path, database] : process().databases)
+    for (std::size_t node = 0; node < database.cluster.size(); ++node)
+      database.cluster.endpoint(node).close_idle("");
+  process().mutex.unlock();
+}
+
+// The variables are read now, because PHP-FPM clears them before a page opens a database.
+[[gnu::constructor]] void load_library() {
+  if (!process().is_configured) return;
+  // The client registers its handlers first, so that its lock is free again in start_child().
+  client::lock_shared_state().unlock();
+  ::pthread_atfork([] { process().mutex.lock(); }, [] { process().mutex.unlock(); }, start_child);
+}
+
+// This runs after the program's own exit handlers, which may still commit. Without the rollback,
+// every writer would wait for the server's idle timeout.
+[[gnu::destructor]] void roll_back_at_exit() try {
+  const auto deadline = std::chrono::steady_clock::now() + kExitWait;
+  std::unique_lock lock(process().mutex, std::defer_lock);
+  // A signal handler may have called exit() while its own thread holds the lock.
+  while (!lock.try_lock()) {
+    if (std::chrono::steady_clock::now() > deadline) return;
+    std::this_thread::sleep_for(milliseconds(1));
+  }
+  std::vector<std::future<void>> rollbacks;
+  for (const std::shared_ptr<Session>& session : process().sessions)
+    if (session->needs_rollback_at_exit())
+      rollbacks.push_back(in_background([session] { session->end_at_exit(); }));
+  lock.unlock();
+  for (const auto& rollback : rollbacks) rollback.wait_until(deadline);
+} catch (const std::exception&) {
+  // Without memory or threads, the idle timeout ends the transactions.
+}
+
+bool is_same_file(const std::string& a, const std::string& b) {
+  struct stat first{};
+  struct stat second{};
+  return ::stat(a.c_str(), &first) == 0 && ::stat(b.c_str(), &second) == 0 &&
+         first.st_dev == second.st_dev && first.st_ino == second.st_ino;
+}
+
+Result<Database*> use_database(const client::DatabasePath& entry) {
+  const auto lock = lock_process();
+  auto& databases = process().databases;
+  if (const auto found = databases.find(entry.path); found != databases.end())
+    return &found->second;
+#ifdef LOCKSTEP_OWN_OPENSSL
+  // The system's configuration is meant for the system's OpenSSL, and may load modules of it.
+  if (entry.addresses.uses_tls)
+    OPENSSL_init_ssl(OPENSSL_INIT_NO_LOAD_CONFIG | OPENSSL_INIT_NO_ATEXIT, nullptr);
+#endif
+  TRY_ASSIGN(client::ClusterOptions options,
+             client::cluster_options(entry.addresses, process().password));
+  options.warn = [](const std::string& text) {
+    std::fprintf(stderr, "lockstep: %s\n", text.c_str());
+  };
+  return &databases.try_emplace(entry.path, entry.path, entry.addresses, std::move(options))
+              .first->second;
+}
+
+}  // namespace
+
+std::unique_lock<std::mutex> lock_process() {
+  return std::unique_lock(process().mutex);
+}
+
+bool is_configured() {
+  return process().is_configured;
+}
+
+Result<Database*> find_database(const std::string& path, bool is_read_only) {
+  const auto& paths = process().paths;
+  if (!paths)
+    return fail(Errc::invalid,
+                "LOCKSTEP_DATABASES or LOCKSTEP_LOCAL is malformed: " + paths.error().text);
+  std::string listed;
+  for (const client::DatabasePath& entry : paths->databases) {
+    TRY(client::prepare_directory(entry.path));
+    if (is_same_file(entry.path, path)) return use_database(entry);
+    listed += (listed.empty() ? "" : ", ") + entry.path;
+  }
+  if (is_read_only || paths->is_local(path)) return nullptr;
+  return fail(
+      Errc::refused,
+      path + " does not lead to a Lockstep cluster, so its data would stay on this machine. Use " +
+          listed +
+          ", or allow this file with the option --local of `lockstep run` or with LOCKSTEP_LOCAL");
+}
+
+bool may_write_locally(const char* path) noexcept try {
+  const Result<Database*> database = find_database(path, false);
+  return database && *database == nullptr;
+} catch (const std::exception&) {
+  return false;
+}
+
+Status claim_cluster(Database& database) {
+  std::string id = database.cluster.id();
+  const auto lock = lock_process();
+  for (const auto& [path, other] : process().databases)
+    if (&other != &database && !id.empty() && other.cluster_id == id)
+      return client::same_cluster_error(path, database.path);
+  database.cluster_id = std::move(id);
+  return {};
+}
+
+void add_session(const std::shared_ptr<Session>& session) {
+  const auto lock = lock_process();
+  process().sessions.insert(session);
+}
+
+void remove_session(const std::shared_ptr<Session>& session) {
+  const auto lock = lock_process();
+  process().sessions.erase(session);
+}
+
+}  // namespace lockstep::library

@@ -1,0 +1,175 @@
+#include "sql_text.h"
+
+#include <algorithm>
+#include <cstring>
+#include <optional>
+#include <utility>
+
+#include "base/utf8.h"
+#include "client/stream/sql_tokens.h"
+#include "client/stream/system_tables.h"
+
+namespace lockstep::library {
+namespace {
+
+using client::bare_name;
+using client::is_one_of;
+using client::next_token;
+
+std::string_view first_word(std::string_view& sql) {
+  std::string_view token = next_token(sql);
+  while (token == ";") token = next_token(sql);
+  return token;
+}
+
+// Returns the length of the first statement, if a semicolon ends it. A trigger ends at "; END;".
+std::optional<std::size_t> statement_length(std::string_view sql) {
+  std::string_view rest = sql;
+  std::string_view token = first_word(rest);
+  while (is_one_of(token, {"explain", "query", "plan", "create", "temp", "temporary"}))
+    token = next_token(rest);
+  bool may_end = !is_one_of(token, {"trigger"});
+  for (std::string_view previous; !token.empty(); previous = token, token = next_token(rest)) {
+    if (token == ";" && may_end) return sql.size() - rest.size();
+    may_end = may_end || (previous == ";" && is_one_of(token, {"end"}));
+  }
+  return std::nullopt;
+}
+
+bool has_word(std::string_view sql, std::string_view word) {
+  for (auto token = next_token(sql); !token.empty(); token = next_token(sql))
+    if (token.size() >= word.size() && token.front() != '\'' && bare_name(token) == word)
+      return true;
+  return false;
+}
+
+// Returns an expression for a text of any bytes. Like a literal, it has no affinity.
+std::string text_expression(std::string_view bytes) {
+  constexpr std::string_view kDigits = "0123456789abcdef";
+  std::string sql = "(x'";
+  for (const char byte : bytes) {
+    sql += kDigits[static_cast<unsigned char>(byte) >> 4U];
+    sql += kDigits[static_cast<unsigned char>(byte) & 15U];
+  }
+  return sql + "'||'')";
+}
+
+// JSON cannot carry SQL that is not UTF-8, which PHP's quote() makes of a binary string.
+std::string with_encoded_literals(std::string_view sql) {
+  std::string encoded;
+  const char* copied = sql.data();
+  for (auto token = next_token(sql); !token.empty(); token = next_token(sql)) {
+    const char* const start = token.data();
+    std::string bytes;
+    // A doubled quote splits a literal into several tokens.
+    while (token.size() >= 2 && token.front() == '\'' && token.back() == '\'') {
+      bytes += token.substr(1, token.size() - 2);
+      if (sql.starts_with('\'')) {
+        bytes += '\'';
+        token = next_token(sql);
+        continue;
+      }
+      if (!is_valid_utf8(bytes)) {
+        encoded.append(copied, start).append(text_expression(bytes));
+        copied = sql.data();
+      }
+      break;
+    }
+  }
+  return encoded.append(copied, sql.data());
+}
+
+std::string database_list_query(const std::string& path) {
+  return "SELECT seq, name, CASE name WHEN 'main' THEN " + text_expression(path) +
+         " ELSE file END AS file FROM main.pragma_database_list";
+}
+
+std::string translate_query(const std::string& sql, const std::string& path) {
+  std::string changed = client::without_system_tables(sql);
+  std::string_view rest = sql;
+  if (changed.size() != sql.size() || !is_one_of(next_token(rest), {"select"}) ||
+      !has_word(rest, "pragma_database_list") || rest.contains("pragma_database_list("))
+    return changed;
+  return "WITH pragma_database_list AS (" + database_list_query(path) + ") " + sql;
+}
+
+}  // namespace
+
+std::string_view first_statement(const char* text, std::size_t size_max) {
+  for (std::size_t window = 1024;; window *= 4) {
+    const std::string_view start(text, ::strnlen(text, std::min(window, size_max)));
+    if (const auto length = statement_length(start)) return start.substr(0, *length);
+    if (start.size() < window) return start;
+  }
+}
+
+bool is_blank(std::string_view sql) {
+  return first_word(sql).empty();
+}
+
+int explain_mode(std::string_view sql) {
+  if (!is_one_of(first_word(sql), {"explain"})) return 0;
+  return is_one_of(next_token(sql), {"query"}) ? 2 : 1;
+}
+
+Result<client::Statement> translate(std::string sql, const std::string& path, bool is_read_only) {
+  client::Statement statement(std::move(sql));
+  const bool is_query = statement.kind == client::Statement::Kind::read && statement.pragma.empty();
+  if (!is_valid_utf8(statement.sql)) {
+    if (is_query || statement.changes_rows) statement.sql = with_encoded_literals(statement.sql);
+    if (!is_valid_utf8(statement.sql))
+      return fail(Errc::refused,
+                  "a name, a comment or a definition in the SQL is not UTF-8, which a Lockstep "
+                  "cluster needs. Convert the SQL to UTF-8");
+  }
+  if (statement.pragma == "data_version" || has_word(statement.sql, "pragma_data_version"))
+    return fail(Errc::refused,
+                "PRAGMA data_version is not available on a Lockstep cluster. To notice changes, "
+                "use its change feed, or a counter in a table");
+  if (statement.pragma == "database_list") return client::Statement(database_list_query(path));
+  if (is_read_only && statement.pragma == "query_only" && statement.is_setting())
+    return client::Statement("PRAGMA query_only=1");
+  if (is_query) statement.sql = translate_query(statement.sql, path);
+  return statement;
+}
+
+bool is_zone_modifier(std::string_view text) {
+  return is_one_of(text, {"localtime", "utc"});
+}
+
+Names names_used(std::string_view sql, bool has_zone_argument) {
+  Names names{{"collation", "binary"}};
+  std::string_view previous;
+  bool is_index = false;
+  int date_depth = 0;  // The open parentheses of a date function.
+  for (auto token = next_token(sql), next = next_token(sql); !token.empty();
+       previous = token, token = next, next = next_token(sql)) {
+    const std::string word = bare_name(token);
+    is_index = is_index || is_one_of(token, {"index"});
+    // A list of columns follows the name of a table, as in INSERT INTO log(text).
+    const bool is_table = is_one_of(previous, {"into", "table", "references", "exists", "view",
+                                               "with", "recursive", "."}) ||
+                          (is_index && is_one_of(previous, {"on"}));
+    if ((next == "(" && !is_table) ||
+        is_one_of(token, {"like", "glob", "regexp", "match", "current_date", "current_time",
+                          "current_timestamp"}))
+      names.insert({"function", word});
+    if (previous == "-" && token == ">") names.insert({"function", next == ">" ? "->>" : "->"});
+    if (is_one_of(previous, {"collate"})) names.insert({"collation", word});
+    if (is_one_of(previous, {"using", "from", "join", "in", ",", "."}) && token.front() != '\'')
+      names.insert({"module", word});
+    if (token == "(" &&
+        (date_depth > 0 || is_one_of(bare_name(previous), {"date", "time", "datetime", "julianday",
+                                                           "strftime", "unixepoch"})))
+      ++date_depth;
+    if (date_depth == 0) continue;
+    if (token == ")") --date_depth;
+    if (std::string_view("?:@$").contains(token.front())
+            ? has_zone_argument
+            : token.size() > word.size() && is_zone_modifier(word))
+      names.insert(local_time_name());
+  }
+  return names;
+}
+
+}  // namespace lockstep::library

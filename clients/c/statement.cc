@@ -1,0 +1,158 @@
+#include "statement.h"
+
+#include <algorithm>
+#include <array>
+#include <limits>
+#include <stdexcept>
+#include <utility>
+
+#include "connection.h"
+#include "values.h"
+
+namespace lockstep::library {
+
+Statement::Statement(Connection& connection, sqlite3_stmt* handle, client::Statement remote,
+                     Use use)
+    : connection_(connection), handle_(handle), remote_(std::move(remote)), use_(use) {}
+
+void Statement::set_columns(const std::vector<client::Column>& columns) {
+  if (std::cmp_greater(columns.size(), std::numeric_limits<std::int16_t>::max()))
+    throw std::length_error("the server's response has more columns than SQLite allows");
+  columns_.clear();
+  if (!shim_set_column_count(handle_, static_cast<int>(columns.size()))) throw std::bad_alloc();
+  const auto or_null = [](const std::string& text) {
+    return text.empty() ? nullptr : text.c_str();
+  };
+  for (int index = 0; const client::Column& each : columns) {
+    const std::array texts{each.name.c_str(), or_null(each.declared_type), or_null(each.database),
+                           or_null(each.table), or_null(each.origin)};
+    if (!shim_set_column(handle_, index++, texts.data())) throw std::bad_alloc();
+  }
+  columns_ = columns;
+}
+
+int Statement::step() {
+  if (phase_ != Phase::reading) return execute() ? next_row() : report_end();
+  // A write has already taken effect, so it returns all of its rows.
+  if (remote_.kind == client::Statement::Kind::read &&
+      sqlite3_is_interrupted(sqlite3_db_handle(handle_)) != 0) {
+    verdict_ = {SQLITE_INTERRUPT};
+    return report_end();
+  }
+  return next_row();
+}
+
+// This function owns no object, because a handler may leave it with longjmp().
+bool Statement::execute() {
+  reset();
+  connection_.clear_interrupt_if_idle();
+  phase_ = Phase::waiting;
+  ++connection_.running_statements;
+  shim_start(handle_);
+  if (!send()) return false;
+  Caller& caller = connection_.caller();
+  const bool has_new_columns = take_result(caller.finish(ticket_));
+  // The schema has changed, and only a description has the origins of the columns.
+  if (has_new_columns && use_ != Use::script && remote_.kind == client::Statement::Kind::read &&
+      remote_.pragma.empty()) {
+    ticket_ = caller.start({client::Statement::describing(remote_.sql)});
+    take_description(caller.finish(ticket_));
+  }
+  if (!verdict_.is_ok()) return false;
+  phase_ = Phase::reading;
+  return true;
+}
+
+bool Statement::send() {
+  if (remote_.kind != client::Statement::Kind::rollback) verdict_ = connection_.obstacle();
+  if (!verdict_.is_ok()) return false;
+  Request request{remote_, connection_.own_names()};
+  for (int i = 0; i < sqlite3_bind_parameter_count(handle_); ++i) {
+    const std::optional<client::Value> value = value_of(shim_argument(handle_, i));
+    if (!value) {
+      verdict_ = {SQLITE_ERROR, "argument " + std::to_string(i + 1) +
+                                    " is a pointer, which cannot be sent to a Lockstep cluster. "
+                                    "Pass a list as JSON, and read it with json_each()"};
+      return false;
+    }
+    request.has_zone_argument = request.has_zone_argument || is_zone_modifier(value->bytes);
+    if (i > 0) request.statement.arguments += ',';
+    client::append_hrana(request.statement.arguments, *value);
+  }
+  ticket_ = connection_.caller().start(std::move(request));
+  return true;
+}
+
+// Returns whether the result has other columns than the statement had.
+bool Statement::take_result(Response response) {
+  verdict_ = std::move(response.verdict);
+  if (!verdict_.is_ok()) return false;
+  rows_ = std::move(response.result.rows);
+  if (remote_.changes_rows) changes_ = connection_.caller().state().counters.changes;
+  const auto is_same = [](const client::Column& a, const client::Column& b) {
+    return a.name == b.name && a.declared_type == b.declared_type;
+  };
+  if (std::ranges::equal(columns_, response.result.columns, is_same)) return false;
+  set_columns(response.result.columns);
+  return true;
+}
+
+void Statement::take_description(const Response& response) {
+  verdict_ = response.verdict;
+  const auto name = &client::Column::name;
+  if (std::ranges::equal(columns_, response.result.columns, {}, name, name))
+    set_columns(response.result.columns);
+}
+
+int Statement::next_row() {
+  const Result<bool> has_row = rows_.next(row_);
+  if (has_row && !*has_row) return report_end();
+  int code = has_row ? SQLITE_OK : SQLITE_ERROR;
+  for (std::size_t i = 0; i < row_.size() && code == SQLITE_OK; ++i) {
+    const Cell cell = cell_of(row_[i]);
+    code = shim_set_cell(handle_, static_cast<int>(i), &cell);
+  }
+  if (code == SQLITE_OK) {
+    shim_show_row(handle_);
+    return connection_.report(SQLITE_ROW);
+  }
+  verdict_ = {code, has_row ? sqlite3_errstr(code) : has_row.error().text};
+  if (remote_.changes_rows)
+    verdict_ = {SQLITE_ERROR,
+                "the statement took effect, but its result was lost: " + verdict_.message};
+  return report_end();
+}
+
+void Statement::halt() {
+  if (phase_ != Phase::waiting && phase_ != Phase::reading) return;
+  phase_ = Phase::halted;
+  --connection_.running_statements;
+  rows_ = {};
+  row_.clear();
+  // SQLite counts the changes at the end, even if other statements ran between two rows.
+  if (const auto changes = std::exchange(changes_, std::nullopt)) {
+    const client::Counters& counters = connection_.caller().state().counters;
+    shim_set_counters(sqlite3_db_handle(handle_), counters.last_insert_rowid, *changes,
+                      counters.total_changes);
+  }
+  shim_halt(handle_);
+}
+
+int Statement::report_end() {
+  halt();
+  if (verdict_.is_ok()) return connection_.report(SQLITE_DONE);
+  if (use_ == Use::legacy && (verdict_.code & 0xff) != SQLITE_BUSY)
+    return connection_.report(SQLITE_ERROR);
+  return connection_.report(verdict_);
+}
+
+int Statement::reset() {
+  connection_.caller().settle(ticket_);
+  if (phase_ == Phase::ready) return SQLITE_OK;
+  halt();
+  phase_ = Phase::ready;
+  shim_rewind(handle_);
+  return connection_.report(std::exchange(verdict_, {}));
+}
+
+}  // namespace lockstep::library

@@ -1,0 +1,56 @@
+// A prepared statement of a connection to a cluster. Its first step executes it and receives all
+// rows, and the later steps read them from a spool. The caller holds the connection's mutex.
+#pragma once
+
+#include <sqlite3.h>
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "caller.h"
+
+namespace lockstep::library {
+
+class Connection;
+
+class Statement {
+ public:
+  enum class Use : std::uint8_t {
+    prepared,
+    legacy,  // From sqlite3_prepare(): only a reset tells the kind of an error.
+    script,  // It is stepped at once, so the server does not describe it first.
+  };
+
+  Statement(Connection& connection, sqlite3_stmt* handle, client::Statement remote, Use use);
+
+  // These have the meaning of sqlite3_step() and sqlite3_reset().
+  int step();
+  int reset();
+  void set_columns(const std::vector<client::Column>& columns);
+
+ private:
+  enum class Phase : std::uint8_t { ready, waiting, reading, halted };
+
+  bool execute();
+  bool send();
+  bool take_result(Response response);
+  void take_description(const Response& response);
+  int next_row();
+  void halt();
+  int report_end();
+
+  Connection& connection_;
+  sqlite3_stmt* const handle_;
+  const client::Statement remote_;  // It has no arguments.
+  const Use use_;
+  Phase phase_ = Phase::ready;
+  Caller::Ticket ticket_ = 0;
+  std::vector<client::Column> columns_;
+  client::Spool rows_;
+  client::Row row_;
+  std::optional<std::int64_t> changes_;
+  Verdict verdict_;  // That of the last execution.
+};
+
+}  // namespace lockstep::library
