@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy, shellcheck, go vet, flake8, mypy, tsc and eslint on all but the exempt files.
+"""Runs the linters of each language on all but the exempt files.
 
 Files that existed in release 0.1.0 are exempt, and ci/lint/exempt.txt lists them. mypy skips
 tests. The exit code is 1 if a linter reports a problem.
@@ -30,7 +30,9 @@ SHARED_MODULES = "tests/support"
 # The harnesses and benchmarks in these folders are not tests themselves, so mypy checks them.
 TYPED_TEST_FOLDERS = ["tests/bench", "tests/deploy", "tests/e2e", "tests/support"]
 LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".js": "JavaScript",
-             ".py": "Python", ".sh": "shell", ".ts": "TypeScript"}
+             ".py": "Python", ".sh": "shell", ".ts": "TypeScript", ".java": "Java",
+             ".php": "PHP", ".pl": "Perl", ".rb": "Ruby"}
+INTERPRETERS = {b"python": "Python", b"ruby": "Ruby", b"perl": "Perl"}
 EXEMPT_LIST = "ci/lint/exempt.txt"
 BATCH_LIST = "ci/lib/batches.txt"
 # The preset compiles each file alone, so its compilation database has an entry for each.
@@ -45,7 +47,7 @@ def language_of(file: Path) -> str | None:
         first_line = stream.readline()
     if not first_line.startswith(b"#!"):
         return None
-    return "Python" if b"python" in first_line else "shell"
+    return next((name for program, name in INTERPRETERS.items() if program in first_line), "shell")
 
 
 def new_files() -> list[Path]:
@@ -127,6 +129,14 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
                "--no-ignore", "--config=ci/lint/eslintrc.json", "--format=unix", *names]
     elif language == "TypeScript":
         yield ["ci/lint/check_typescript", *names]
+    elif language == "Ruby":
+        yield ["rubocop", "--config=ci/lint/rubocop.yml", "--cache=false", "--format=emacs", *names]
+    elif language == "PHP":
+        yield ["phpcs", "--standard=ci/lint/phpcs.xml", "--report=emacs", "-s", *names]
+    elif language == "Perl":
+        yield ["perlcritic", "--noprofile", "--stern", *names]
+    elif language == "Java":
+        yield ["checkstyle", "-c", "ci/lint/checkstyle.xml", *names]
     elif language == "Go":
         for package in [] if lacks_go("go vet") else sorted({file.parent for file in files}):
             yield ["env", f"--chdir={package}", "go", "vet", "."]
