@@ -80,7 +80,7 @@ def batches(files: list[Path]) -> list[list[Path]]:
     for file in files:
         in_tests = file.parts[0] == "tests"
         alone = file.suffix != ".h" and (
-            file.parts[0] in ("deps", "fuzz") or file.stem.endswith("main")
+            file.parts[0] in ("deps", "fuzz") or file.stem.endswith("main") or file.suffix == ".c"
             or (in_tests and not file.stem.endswith("_test")))
         batch = Path(*file.parts[:2]) if in_tests else batch_of.get(file.parent, file.parent)
         groups[file if alone else batch].append(file)

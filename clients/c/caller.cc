@@ -100,7 +100,7 @@ Caller::Ticket Caller::start(Request request) {
   const Callbacks callbacks = shim_callbacks(db_);
   const bool may_wait = may_wait_for_writer(request.statement);
   if (is_orphan_) {
-    response_ = {
+    response_ = Response{
         {SQLITE_MISUSE,
          "another thread used this connection when the process forked. Open a new connection"}};
   } else if (callbacks.progress != nullptr || (callbacks.busy != nullptr && may_wait)) {

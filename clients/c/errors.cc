@@ -20,7 +20,14 @@ int code_of_refusal(const client::Outcome& outcome) {
 Verdict verdict_of(const client::Outcome& outcome, bool in_transaction) {
   using enum client::Outcome::Kind;
   if (outcome.kind == success) return {};
-  if (outcome.kind == unknown) return {SQLITE_IOERR, outcome.message};
+  // The cause is left out. Laravel repeats a write whose error has words such as "reset by peer".
+  if (outcome.kind == unknown)
+    return {SQLITE_IOERR,
+            std::string("the outcome of the commit is unknown: it may or may not take effect, so "
+                        "check the data before you repeat it. The cause is on standard error") +
+                (outcome.has_lost_objects
+                     ? ". The connection also lost its TEMP objects; create them again"
+                     : "")};
   // The loss is reported once, and a program would repeat a busy statement without a look.
   if (outcome.has_lost_objects) return {SQLITE_ERROR, outcome.message};
   if (outcome.kind == cancelled) return {SQLITE_INTERRUPT};

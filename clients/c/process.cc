@@ -97,9 +97,7 @@ Result<Database*> use_database(const client::DatabasePath& entry) {
 #endif
   TRY_ASSIGN(client::ClusterOptions options,
              client::cluster_options(entry.addresses, process().password));
-  options.warn = [](const std::string& text) {
-    std::fprintf(stderr, "lockstep: %s\n", text.c_str());
-  };
+  options.warn = warn;
   return &databases.try_emplace(entry.path, entry.path, entry.addresses, std::move(options))
               .first->second;
 }
@@ -148,6 +146,10 @@ Status claim_cluster(Database& database) {
       return client::same_cluster_error(path, database.path);
   database.cluster_id = std::move(id);
   return {};
+}
+
+void warn(const std::string& text) {
+  std::fprintf(stderr, "lockstep: %s\n", text.c_str());
 }
 
 void add_session(const std::shared_ptr<Session>& session) {

@@ -25,6 +25,9 @@ bool may_write_locally(const char* path) noexcept;
 // Records the cluster's ID. Errc::exists: another path leads to the same cluster.
 Status claim_cluster(Database& database);
 
+// Writes a line to standard error.
+void warn(const std::string& text);
+
 // A session that is added gets its transaction rolled back at exit.
 void add_session(const std::shared_ptr<Session>& session);
 void remove_session(const std::shared_ptr<Session>& session);

@@ -97,12 +97,14 @@ Response Session::send(const client::Statement& statement) {
       options_);
   response.verdict = verdict_of(outcome, was_open);
   if (outcome) return response;
+  const bool is_unknown = outcome.kind == client::Outcome::Kind::unknown;
+  if (is_unknown) warn(outcome.message);
   if (response.verdict.code == SQLITE_BUSY && outcome.message.contains("This process uses cluster"))
     response.verdict = {SQLITE_CANTOPEN, outcome.message};
   // Only a constraint with ON CONFLICT ROLLBACK ends a transaction as the program has asked.
   if (was_open && stream_.state() != client::Stream::State::open &&
       outcome.code != "SQLITE_CONSTRAINT")
-    fail_transaction(outcome.message);
+    fail_transaction(is_unknown ? response.verdict.message : outcome.message);
   return response;
 }
 
