@@ -1,8 +1,11 @@
 // The functions of SQLite's API that report or set the state of a connection.
+#include <dlfcn.h>
+
 #include <algorithm>
 #include <array>
 #include <cstdarg>
 #include <cstdio>
+#include <string_view>
 #include <utility>
 
 #include "connection.h"
@@ -17,6 +20,14 @@ constexpr std::array kServerLimits{64 << 20, 64 << 20, 2000,   1000,   500,  250
 
 bool is_main_schema(const char* schema) {
   return schema == nullptr || sqlite3_stricmp(schema, "main") == 0;
+}
+
+// Perl's driver takes a connection for dead unless its name is a regular file or empty. DBI's
+// connect_cached() would then replace the connection silently, in the middle of a transaction.
+bool is_perl_driver(const void* caller) {
+  Dl_info found{};
+  return ::dladdr(caller, &found) != 0 && found.dli_fname != nullptr &&
+         std::string_view(found.dli_fname).ends_with("/DBD/SQLite/SQLite.so");
 }
 
 const char* pragma_of_option(int option) {
@@ -113,7 +124,8 @@ int sqlite3_txn_state(sqlite3* db, const char* schema) {
 
 sqlite3_filename sqlite3_db_filename(sqlite3* db, const char* schema) {
   const Connection* const connection = Connection::of(db);
-  if (connection == nullptr || !is_main_schema(schema))
+  if (connection == nullptr || !is_main_schema(schema) ||
+      is_perl_driver(__builtin_return_address(0)))
     return local_sqlite3_db_filename(db, schema);
   return connection->filename();
 }
