@@ -30,6 +30,16 @@ def require_browser() -> None:
         skip("Chromium is not installed; run ci/setup browser")
 
 
+def require_packages(group: str, *packages: str) -> None:
+    """Needs these Debian packages, or by default all of that group of ci/setup."""
+    setup = Path(__file__).resolve().parents[2] / "ci/setup"
+    wanted = packages or subprocess.check_output([setup, "--list", group], text=True).split()
+    query = ["dpkg-query", "-W", "-f=${db:Status-Status} ${Package}\n"]
+    found = subprocess.check_output(query, text=True).splitlines() if shutil.which(query[0]) else []
+    if missing := [package for package in wanted if f"installed {package}" not in found]:
+        skip(f"these packages are not installed: {' '.join(missing)}; run ci/setup {group}")
+
+
 def version_in(text: str) -> tuple[int, ...]:
     found = re.search(r"\bgo ?(\d+(?:\.\d+)+)", text)
     return tuple(map(int, found[1].split("."))) if found else ()
