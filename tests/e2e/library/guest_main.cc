@@ -61,7 +61,10 @@ struct Guest : testing::Test {
     ASSERT_EQ(other.run("BEGIN IMMEDIATE"), SQLITE_OK);
     sqlite3_stmt* const statement = db.prepare(sql);
     sqlite3_busy_handler(db, [](void*, int) -> int { std::longjmp(target, 1); }, nullptr);
-    if (setjmp(target) == 0) FAIL() << "the step returned " << sqlite3_step(statement);
+    if (setjmp(target) == 0) {
+      const int code = sqlite3_step(statement);
+      FAIL() << "the step returned " << code;
+    }
     sqlite3_busy_handler(db, nullptr, nullptr);
     ASSERT_EQ(other.run("ROLLBACK"), SQLITE_OK);
     sqlite3_sleep(100);  // Usually the abandoned request has then succeeded.
