@@ -59,6 +59,9 @@ Response Session::run_checked(const Request& request) {
     failure_.reset();
     return {};
   }
+  // If this failed, Rails would drop the connection, and commit the transaction's rest on a new
+  // one.
+  if (failure_ && kind == Kind::rollback_to) return {};
   if (failure_ && kind != Kind::begin && kind != Kind::begin_deferred)
     return {
         {SQLITE_ABORT_ROLLBACK,
