@@ -30,8 +30,9 @@ sys.path.append(str(SCENARIOS))
 from adapters import PACKAGE, TSCONFIG  # noqa: E402
 from table import CLIENTS, REFERENCE, read_table  # noqa: E402
 
-# The C++ client is a part of our own programs, and has no public interface.
-RELEASED_CLIENTS = [client for client in CLIENTS if client != "cpp"]
+# The C++ client is a part of our own programs, and has no public interface. The tables of
+# releases up to 0.5.0 do not say where the SQLite library differs.
+RELEASED_CLIENTS = [client for client in CLIENTS if client not in ("cpp", "library")]
 PYTHON_MODULES = "sqlalchemy, alembic, greenlet, django"
 CORRECTION_KEYS = {"file", "was", "now", "reason"}
 

@@ -17,6 +17,7 @@ from harness import BIN, ROOT, TIMEOUT, Failure, Json
 
 HERE = Path(__file__).resolve().parent
 CPP_ADAPTER = BIN / "lockstep-stream-adapter"
+LIBRARY = BIN.parent / "lib/lockstep/libsqlite3.so.0"
 TSCONFIG = {"compilerOptions": {"target": "es2021", "module": "node16", "strict": True, "types": [],
                                 "lib": ["es2021", "dom"], "skipLibCheck": True}}
 PACKAGE = {"name": "lockstep-db", "type": "module", "exports": "./src/index.js"}
@@ -26,6 +27,10 @@ def build(client: str, folder: Path) -> list[str | Path]:
     """Returns the command that starts the adapter."""
     if client == "cpp":
         return [CPP_ADAPTER]
+    if client == "library":
+        # Other builds of Python than the system's may have SQLite linked in.
+        return ["/usr/bin/python3", "-SB", HERE / "library_adapter.py", BIN / "lockstep",
+                folder / "app.db"]
     if client == "go":
         subprocess.run(["go", "build", "-C", HERE / "go_adapter", "-buildvcs=false",
                         "-ldflags=-s -w", "-o", folder / "adapter"], check=True,

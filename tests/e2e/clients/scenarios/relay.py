@@ -14,6 +14,7 @@ BAD_GATEWAY = b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 6\r\nConnection: clo
 KEY_EXPIRED_BODY = b'{"code":"OUTCOME_UNKNOWN","message":"the key may have been dropped"}'
 KEY_EXPIRED = (b"HTTP/1.1 500 Internal Server Error\r\nX-Lockstep-Reason: key-expired\r\n"
                b"Content-Length: %d\r\n\r\n%b" % (len(KEY_EXPIRED_BODY), KEY_EXPIRED_BODY))
+DESCRIBE = b'"type":"describe"'
 KEY = re.compile(rb"(?im)^idempotency-key: *(\S+)")
 CONTENT_LENGTH = re.compile(rb"(?im)^content-length: *(\d+)")
 MESSAGE = re.compile(rb'(?<="message":")(?:[^"\\]|\\.)*')
@@ -44,6 +45,7 @@ class Rule:
     fault: str
     action: Callable[[], None]
     repeats: bool
+    was_described: bool = False
     has_matched: bool = False
     has_acted: bool = False
 
@@ -64,10 +66,19 @@ class Rules:
         body = request.partition(b"\r\n\r\n")[2]
         with self.lock:
             for rule in self.pending:
-                if rule.text in body and (rule.repeats or not rule.has_matched):
+                if DESCRIBE in body and rule.text not in DESCRIBE:
+                    # The fault is meant for the request that runs the statement.
+                    rule.was_described |= rule.text in body
+                elif rule.text in body and (rule.repeats or not rule.has_matched):
                     rule.has_matched = True
                     return rule
         return None
+
+    def drop_described(self) -> None:
+        """Drops the faults of a statement that could not be prepared, and so is never run."""
+        with self.lock:
+            self.pending = [rule for rule in self.pending
+                            if rule.has_matched or not rule.was_described]
 
     def act(self, rule: Rule) -> None:
         try:

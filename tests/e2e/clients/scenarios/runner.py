@@ -35,7 +35,10 @@ class Runner:
         verb, argument = split_action(action)
         if verb in CALLS | CALLS_WITH_STATEMENTS:
             self.do_start(action)
-            return self._adapter.receive()
+            reply = self._adapter.receive()
+            if "no such table" in reply.get("message", ""):
+                self._rules.drop_described()
+            return reply
         if verb in NODE_VERBS:
             return {"value": getattr(self._nodes, verb)(argument)}
         method: Callable[[str], Json | None] = getattr(self, f"do_{verb}")

@@ -11,7 +11,7 @@ from typing import Any
 
 from harness import Json
 
-CLIENTS = ("python", "aio", "go", "typescript", "cpp")
+CLIENTS = ("python", "aio", "go", "typescript", "cpp", "library")
 REFERENCE = "sqlite3"
 KINDS = {"error", "retryable", "unknown", "cancelled"}
 KEYS = {"name", "steps", "each", "nodes", "new_server", "differs", "skips"}
