@@ -50,6 +50,10 @@ FROM sqlite AS host
 COPY --from=parts /parts/host .
 RUN ci/packaging/image_parts compile
 
+FROM sqlite AS library
+COPY --from=parts /parts/library .
+RUN ci/packaging/image_parts compile
+
 FROM scratch AS compiled
 COPY --from=storage /ccache /ccache
 COPY --from=node /ccache /ccache
@@ -57,6 +61,7 @@ COPY --from=api /ccache /ccache
 COPY --from=shell /ccache /ccache
 COPY --from=network /ccache /ccache
 COPY --from=host /ccache /ccache
+COPY --from=library /ccache /ccache
 
 FROM toolchain AS build
 COPY --from=compiled /ccache /ccache
@@ -64,9 +69,9 @@ COPY . .
 # The context has no .git, so `-version` reports this commit, or "unknown".
 ARG LOCKSTEP_COMMIT=
 RUN cmake --preset release -Wno-dev -DLOCKSTEP_TESTS=OFF && \
-    ninja -C build/release -j"$(nproc)" lockstepd lockstep && ci/packaging/image_root
+    ninja -C build/release -j"$(nproc)" lockstepd lockstep lockstep-library && ci/packaging/image_root
 
-# One node and the SQL shell. It takes the environment variables and the volume of rqlite's image
+# One node, the SQL shell and the SQLite library. It takes the environment variables and the volume of rqlite's image
 # (docs/operations/deploy.md). /rqlite/file is not a VOLUME, because the node uses it only if the user mounts one.
 FROM scratch AS server
 COPY --from=build /src/build/image/server/ /

@@ -59,6 +59,7 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   foreach(unit avx2 avx512f)
     add_library(lockstep_xxhash_${unit} STATIC deps/xxhash_vector.c)
     target_compile_options(lockstep_xxhash_${unit} PRIVATE -m${unit})
+    set_target_properties(lockstep_xxhash_${unit} PROPERTIES POSITION_INDEPENDENT_CODE ON)
     target_compile_definitions(lockstep_xxhash_${unit} PRIVATE HASH=lockstep_xxh3_${unit}
                                UPDATE=lockstep_xxh3_update_${unit})
     target_link_libraries(lockstep_xxhash INTERFACE lockstep_xxhash_${unit})

@@ -1,6 +1,6 @@
 # Collects the licences of the third-party code in the programs. The texts are those of the installed packages, so they
 # match the versions that are linked. Sets server_notices (for GET /licenses) and writes THIRD-PARTY-NOTICES, which
-# also covers the shell and the testing tools.
+# also covers the shell, the SQLite library and the testing tools.
 
 # lockstep_notice(VARIABLE TITLE [TEXT...]): appends a section. Each TEXT is a list of paths below /usr/share, separated
 # by "|", of which the first that exists is used.
@@ -77,4 +77,4 @@ if(TCMALLOC)
                   "doc/libgoogle-perftools-dev/copyright|licenses/gperftools*/*")
 endif()
 file(WRITE ${CMAKE_BINARY_DIR}/THIRD-PARTY-NOTICES
-     "Lockstep's programs contain or use the following software.\n${server_notices}${other_notices}")
+     "Lockstep's programs and its SQLite library contain or use the following software.\n${server_notices}${other_notices}")

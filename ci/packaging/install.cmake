@@ -1,4 +1,5 @@
-# What `cmake --install` installs. The component `server` has lockstepd and the shell, and `tools` the testing tools.
+# What `cmake --install` installs. The component `server` has lockstepd, the shell and the SQLite library
+# (clients/c/library.cmake), and `tools` has the testing tools.
 include(GNUInstallDirs)
 # The tools find their files here, relative to their own folder (chaos/run/options.cc, sim/check/foreign.cc).
 cmake_path(GET CMAKE_INSTALL_BINDIR PARENT_PATH tools_folder)

@@ -1,8 +1,10 @@
 # The target lockstep-library: the libsqlite3.so.0 that `lockstep run` gives to a program. It lies in lib/lockstep beside
 # the folder of the programs, both in the build tree and when it is installed, so no other program finds it.
 if(NOT LOCKSTEP_SQLITE_FOLDER OR NOT LOCKSTEP_SQLITE_DEFENCES)
-  message(STATUS "SQLite: the library for `lockstep run` is left out. It needs a source, such as "
-                 "-DLOCKSTEP_SQLITE=debian, and LOCKSTEP_SQLITE_DEFENCES")
+  set(notice "SQLite: the library for 'lockstep run' is left out. It needs a source, such as -DLOCKSTEP_SQLITE=debian, \
+and LOCKSTEP_SQLITE_DEFENCES")
+  message(STATUS "${notice}")
+  add_custom_target(lockstep-library COMMAND ${CMAKE_COMMAND} -E echo "${notice}" VERBATIM)
   return()
 endif()
 
@@ -60,4 +62,5 @@ endforeach()
 
 cmake_path(GET CMAKE_INSTALL_BINDIR PARENT_PATH folder)
 cmake_path(APPEND folder lib lockstep)
-install(TARGETS lockstep-library LIBRARY DESTINATION ${folder} COMPONENT server)
+# It is optional, because ci/start builds only the server and the shell.
+install(TARGETS lockstep-library LIBRARY DESTINATION ${folder} COMPONENT server OPTIONAL)
