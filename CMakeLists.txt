@@ -223,7 +223,7 @@ lockstep_install_program(lockstep server)
 block()
   include(clients/c/library.cmake)
 endblock()
-if(TARGET lockstep-library AND (LOCKSTEP_TESTS OR LOCKSTEP_SANITIZE))
+if(TARGET lockstep_library_client AND (LOCKSTEP_TESTS OR LOCKSTEP_SANITIZE))
   include(tests/e2e/library/programs.cmake)
 endif()
 
