@@ -2,7 +2,7 @@
 
 # Makes the first attempt of a transaction fail at each place in turn, and prints the number of attempts.
 class Entry < ActiveRecord::Base
-  after_commit { raise SQLite3::BusyException if token == 'callback' }
+  after_commit { raise ActiveRecord::StatementInvalid, cause: SQLite3::BusyException.new if token == 'callback' }
 end
 
 other = SQLite3::Database.new('db/development.sqlite3')
@@ -20,6 +20,6 @@ other = SQLite3::Database.new('db/development.sqlite3')
     end
   end
   puts "#{token} #{attempts}"
-rescue SQLite3::BusyException
+rescue ActiveRecord::StatementInvalid
   puts "#{token} raised"
 end

@@ -26,7 +26,7 @@ def write(name)
 rescue StandardError => e
   if e.cause.is_a?(SQLite3::IOException)
     report('unknown', token, nil)
-  elsif !Retry.locked?(e)
+  elsif !e.cause.is_a?(SQLite3::BusyException)
     raise
   end
 end
