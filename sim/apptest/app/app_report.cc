@@ -42,7 +42,7 @@ std::vector<std::string> relevant_requests(const Journal& journal, std::set<std:
                              request.outcome.value_or(check::Outcome::ok) != check::Outcome::ok);
   });
   add(ids.empty() ? kRequestLinesMax : std::min(ids.size() + 2, kRequestLinesMax),
-      [](const RequestRecord& /*request*/) { return true; });
+      [](const RequestRecord& request) { return !is_routine(request); });
   std::vector<std::string> lines;
   const bool has_clients =
       std::ranges::any_of(journal, [](const RequestRecord& request) { return request.client > 1; });
@@ -159,9 +159,9 @@ void explain_requests(Session& session, const Journal& journal, AppRun& run) {
   run.advice = std::move(advice.sentences);
   run.marked_requests = std::move(advice.requests);
   if (!run.marked_requests.empty()) return;
-  for (const RequestRecord& request :
-       journal | std::views::reverse | std::views::take(kLastRequestsMarked))
-    run.marked_requests.insert(request.id);
+  for (const RequestRecord& request : journal | std::views::reverse)
+    if (std::ssize(run.marked_requests) < kLastRequestsMarked && !is_routine(request))
+      run.marked_requests.insert(request.id);
 }
 
 // Says where real time had a part in the run.

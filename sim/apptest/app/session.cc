@@ -170,7 +170,7 @@ void Session::send(RequestRecord& record, api::Request request, Reply reply) {
   record.wall_time = machine.clock().wall();
   if (record.is_local_read && machine.running() && machine.node().applied().value < acknowledged_)
     record.missed_commit = acknowledged_;
-  trace_request(record);
+  if (!record.only_describes) trace_request(record, false);
 
   const std::uint64_t id = record.id;
   request.demand = std::make_shared<sql::Demand>();
@@ -221,7 +221,9 @@ void Session::finish(std::uint64_t id) {
   if (record.is_hrana && !record.is_lookup && (record.outcome != check::Outcome::ok || is_late))
     abandon_transaction();
   if (!is_late) count_outcome(record);
-  trace_request(record);
+  // The timeline has a description only if something went wrong with it.
+  if (record.only_describes && !is_routine(record)) trace_request(record, false);
+  if (!record.only_describes || !is_routine(record)) trace_request(record, true);
   if (options_.on_finished) options_.on_finished(record);
   ++finished_;
   call.reply(record, std::move(call.response));
@@ -230,6 +232,8 @@ void Session::finish(std::uint64_t id) {
 void Session::note_late_response(std::uint64_t id, std::uint64_t turn) {
   RequestRecord* const record = find_request(journal_, id);
   if (record == nullptr) return;
+  if (record->only_describes && is_routine(*record))
+    for (const bool is_end : {false, true}) trace_request(*record, is_end);
   record->late_turn = turn;
   world_.trace().emit(EventKind::client, "delivered", record->node, {{"op", id}});
   if (options_.on_late_response) options_.on_late_response(*record);
@@ -275,7 +279,7 @@ void Session::count_outcome(const RequestRecord& record) {
     if (late.record.client == record.client && late.successes_before > 0) --late.successes_before;
 }
 
-void Session::trace_request(const RequestRecord& record) {
+void Session::trace_request(const RequestRecord& record, bool is_end) {
   if (!world_.trace().enabled()) return;
   std::string client = record.turn > 0 ? fmt::format("client {}", record.client) : "application";
   if (record.late_copy_of > 0) client = "late requests";
@@ -284,11 +288,10 @@ void Session::trace_request(const RequestRecord& record) {
                      {"client", client},
                      {"route", record.route},
                      {"sql", record.sql.empty() ? "" : request_sql(record)}};
-  if (record.outcome) fields.emplace_back("result", record.result);
+  if (is_end) fields.emplace_back("result", record.result);
   if (record.committed_at > 0) fields.emplace_back("index", record.committed_at);
-  world_.trace().emit(EventKind::client,
-                      record.outcome ? check::outcome_name(*record.outcome) : "invoke", record.node,
-                      std::move(fields));
+  world_.trace().emit(EventKind::client, is_end ? check::outcome_name(*record.outcome) : "invoke",
+                      record.node, std::move(fields));
 }
 
 std::optional<Violation> Session::violation() {

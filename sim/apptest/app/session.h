@@ -178,7 +178,7 @@ class Session {
   void finish_calls();
   void finish(std::uint64_t id);
   void count_outcome(const RequestRecord& record);
-  void trace_request(const RequestRecord& record);
+  void trace_request(const RequestRecord& record, bool is_end);
   // The write that occupies the leader's writer, unless its client has lost track of it.
   [[nodiscard]] std::optional<std::uint64_t> open_transaction() const;
 

@@ -39,6 +39,11 @@ constexpr auto kTransientFailures =
     std::to_array<std::string_view>({"leader not found", "\"stale read", "STREAM_EXPIRED",
                                      "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE"});
 
+// The beginnings of queries of Ruby's driver and of clients/c/own_names.cc.
+constexpr auto kDriverQueries = std::to_array<std::string_view>(
+    {"PRAGMA encoding", "SELECT 'function', name FROM pragma_function_list UNION ",
+     "SELECT type || ' ' || name, sql FROM sqlite_master "});
+
 struct ValueText {
   std::string operator()(wire::Null /*null*/) const { return "NULL"; }
   std::string operator()(std::int64_t number) const { return std::to_string(number); }
@@ -166,6 +171,29 @@ std::string hrana_arguments(const std::string& body, std::string_view path) {
   return "";
 }
 
+bool only_describes(const std::string& body, std::string_view path) {
+  if (!body.contains("\"describe\"")) return false;
+  const auto pipeline = api::hrana::parse_pipeline(body, hrana_endpoint(path));
+  if (!pipeline || pipeline->uses_stored_sql) return false;
+  using Kind = api::hrana::Operation::Kind;
+  bool describes = false;
+  for (const api::hrana::Operation& operation : pipeline->operations) {
+    if (operation.kind == Kind::sequence) return false;
+    describes = describes || operation.kind == Kind::describe;
+    for (const api::hrana::Step& step : operation.steps)
+      if (operation.kind != Kind::describe && !is_preamble(wire::first_sql_of(step.command)))
+        return false;
+  }
+  return describes;
+}
+
+// Removes the common table expressions with which the SQLite library hides the system tables.
+std::string_view as_application_wrote(std::string_view sql) {
+  constexpr std::string_view kEnd = " WHERE name NOT GLOB 'sqlite_lockstep_*') ";
+  const std::size_t at = sql.starts_with("WITH ") ? sql.rfind(kEnd) : std::string_view::npos;
+  return at == std::string_view::npos ? sql : sql.substr(at + kEnd.size());
+}
+
 bool has_member(std::string_view json, std::string_view name) {
   return skip_to_member(json, name);
 }
@@ -182,7 +210,10 @@ void describe_hrana(std::string_view body, RequestRecord& record) {
         sql.replace(at, 2, sql[at + 1] == 'n' ? " \n" : "  ");
     sql = unescaped_json(sql);
     record.access.add(sql);
-    if (is_preamble(record.sql)) record.sql = short_statement(sql);
+    if (!is_preamble(record.sql)) continue;
+    record.sql = short_statement(as_application_wrote(sql));
+    record.is_from_driver = std::ranges::any_of(
+        kDriverQueries, [&sql](std::string_view query) { return sql.starts_with(query); });
   }
 }
 
@@ -248,7 +279,12 @@ void describe_effects(const api::Response& response, RequestRecord& record) {
   // The rows of RETURNING come without a count.
   const bool has_rows = !record.is_hrana && !record.returned.empty() && record.returned != "[]";
   record.changes_rows = !record.access.writes.empty() && (counts || has_rows);
-  if (record.returned.empty() && has_columns) record.returned = "no rows";
+  record.changes_no_row = !record.access.writes.empty() && record.access.work_count == 1 &&
+                          first_keyword(record.sql) != "SELECT" && !counts &&
+                          record.returned.empty() && !record.only_describes && !record.is_queued &&
+                          response.status == 200 &&
+                          !has_member(response.body, record.is_hrana ? "message" : "error");
+  if (record.returned.empty() && has_columns && !record.only_describes) record.returned = "no rows";
 }
 
 StatementsSummary summarize_commands(const std::vector<std::string>& commands) {
@@ -300,6 +336,7 @@ RequestRecord describe_request(const api::Request& request) {
   if (record.is_hrana) {
     describe_hrana(request.body, record);
     record.arguments = hrana_arguments(request.body, path);
+    record.only_describes = only_describes(request.body, path);
   }
   const auto [before, after] = around_baton(request.body, record.baton);
   record.content = hash64(after, hash64(before, hash64(request.target)));
@@ -336,14 +373,27 @@ void describe_response(const api::Response* response, RequestRecord& record) {
   if (!error.empty()) record.result += " " + on_one_line(error, kResultBytesShown);
 }
 
+bool is_routine(const RequestRecord& record) {
+  if (record.fault || record.late_turn > 0 || record.committed_at > 0) return false;
+  if (record.is_lookup) return record.result == "200" || record.result == "301";
+  return (record.only_describes || record.is_from_driver) && record.result == "200";
+}
+
 std::string request_name(const RequestRecord& record) {
   return record.place ? "request " + place_text(*record.place) : check::printable(record.route);
 }
 
 std::string request_sql(const RequestRecord& record) {
   if (record.sql.empty()) return record.route;
+  if (record.only_describes) return "(prepare) " + record.sql;
   return record.arguments.empty() ? record.sql
                                   : fmt::format("{} [{}]", record.sql, record.arguments);
+}
+
+std::string request_effect(const RequestRecord& record) {
+  std::string text = record.changes_no_row ? ", 0 rows changed" : "";
+  if (record.committed_at > 0) text += fmt::format(", committed at index {}", record.committed_at);
+  return text;
 }
 
 std::string request_line(const RequestRecord& record, bool shows_client) {
@@ -356,7 +406,7 @@ std::string request_line(const RequestRecord& record, bool shows_client) {
   line += " -> " + (record.outcome ? record.result : "in progress");
   if (record.late_copy_of > 0) line += ", arrived late";
   if (record.late_turn > 0) line += ", delivered late";
-  if (record.committed_at > 0) line += fmt::format(", committed at index {}", record.committed_at);
+  line += request_effect(record);
   if (record.missed_commit > 0) line += fmt::format(", without index {}", record.missed_commit);
   return check::printable(line);
 }

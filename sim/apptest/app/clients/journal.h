@@ -31,6 +31,9 @@ struct RequestRecord {
   std::string key;    // The Idempotency-Key.
   bool is_hrana = false;
   bool is_lookup = false;  // Hrana without SQL or a baton, as when a driver looks for the leader.
+  // It prepares its statement with Hrana's `describe`. `access` is that of the statement.
+  bool only_describes = false;
+  bool is_from_driver = false;  // Its SQL is a query that a driver sends for its own use.
   bool is_queued = false;
   bool is_local_read = false;  // It asks for level `none`.
   // Equal for requests with the same statements and values. For Hrana it is known only once the
@@ -66,6 +69,7 @@ struct RequestRecord {
   std::string result;                     // What the client saw.
   std::string returned;  // The first values of the response, even if that was lost.
   bool changes_rows = false;
+  bool changes_no_row = false;  // Its only statement is a write, whose count of rows was 0.
   bool is_refused = false;  // Its only statement failed, so its entry can hold nothing but its key.
   bool is_conflict = false;         // A statement failed because of another transaction.
   TableNames published;             // The tables whose changes it made visible to other clients.
@@ -99,10 +103,15 @@ struct StatementsSummary {
 // Of encoded wire::Commands. The summary shows the first statement that is not a SELECT or BEGIN.
 StatementsSummary summarize_commands(const std::vector<std::string>& commands);
 
+// Whether a report leaves the request out, because it executed none of the application's statements
+// and nothing went wrong with it.
+bool is_routine(const RequestRecord& record);
 // "request 7.2", or the route of a request without SQL.
 std::string request_name(const RequestRecord& record);
 // Its statement and values, or the route of a request without SQL.
 std::string request_sql(const RequestRecord& record);
+// What it did to the database, such as ", committed at index 7", or "".
+std::string request_effect(const RequestRecord& record);
 // One printable line without its end.
 std::string request_line(const RequestRecord& record, bool shows_client = false);
 

@@ -7,6 +7,7 @@
 #include <deque>
 #include <map>
 
+#include "api/hrana/baton.h"
 #include "sim/check/history/printable.h"
 
 namespace lockstep::sim {
@@ -35,11 +36,19 @@ bool overtakes(const RequestRecord& other, const RequestRecord& late) {
   return other.turn > late.turn && std::max(other.turn, other.late_turn) < late.late_turn;
 }
 
+// A transaction has no ID if it began with SAVEPOINT, or once a request of it was sent again.
+bool is_in_transaction(const RequestRecord& request) {
+  return request.transaction != 0 || api::hrana::was_issued_in_transaction(request.baton);
+}
+
+bool may_share_transaction(const RequestRecord& read, const RequestRecord& write) {
+  return is_in_transaction(read) && is_in_transaction(write) &&
+         (write.transaction == 0 || read.transaction == write.transaction);
+}
+
 void note_write(const RequestRecord& write, OpenReads& reads, std::optional<Race>& best) {
   for (Race& race : reads) {
-    const bool is_protected =
-        write.transaction != 0 && race.first->transaction == write.transaction;
-    if (race.other == nullptr || is_protected) continue;
+    if (race.other == nullptr || may_share_transaction(*race.first, write)) continue;
     race.write = &write;
     if (!best || writes_its_table(race) || !writes_its_table(*best)) best = race;
   }
@@ -95,7 +104,8 @@ std::optional<Race> find_late_write(const Journal& journal) {
          ++other) {
       auto table = common_table(late->published, other->published);
       if (!table) table = common_table(late->published, other->access.reads);
-      if (table && other->outcome == check::Outcome::ok && overtakes(*other, *late))
+      if (table && !other->only_describes && other->outcome == check::Outcome::ok &&
+          overtakes(*other, *late))
         return Race{.first = &*late, .other = &*other, .table = *table};
     }
   }
@@ -103,10 +113,26 @@ std::optional<Race> find_late_write(const Journal& journal) {
 }
 
 std::string outcome_in_race(const RequestRecord& request) {
-  std::string text = request.returned.empty() ? request.result : request.returned;
-  if (request.committed_at > 0)
-    text += fmt::format(", committed at index {}", request.committed_at);
-  return text;
+  return (request.returned.empty() ? request.result : request.returned) + request_effect(request);
+}
+
+std::string stale_write_remedy(const Race& race) {
+  if (!writes_its_table(race))
+    return "check the condition again in the statement or transaction that writes";
+  const bool inserts =
+      race.write->sql.starts_with("INSERT") || race.write->sql.starts_with("insert");
+  const char* remedy = inserts ? "put the check and the insert into one transaction"
+                               : "put the read and the write into one transaction";
+  // The source may have the read inside its transaction's block, while the driver sends no BEGIN.
+  if (is_in_transaction(*race.write) && !is_in_transaction(*race.first))
+    remedy =
+        "the write's transaction began only after the read, which also happens with an implicit "
+        "BEGIN and at READ_COMMITTED. Begin it or take its lock before the read";
+  else if (is_in_transaction(*race.first))
+    remedy = "the read's transaction did not include the write. Keep it open for the write";
+  return fmt::format("{}, or {}", remedy,
+                     inserts ? "use a UNIQUE constraint with ON CONFLICT"
+                             : "make the write conditional on what was read");
 }
 
 std::string stale_read_text(const Race& race) {
@@ -139,7 +165,7 @@ Races find_races(const Journal& journal, const RowComparison& compare) {
   std::map<ClientId, OpenReads> clients;
   Races found;
   for (const RequestRecord& request : journal) {
-    if (request.turn == 0) continue;
+    if (request.turn == 0 || request.only_describes || is_routine(request)) continue;
     note_request(request, clients[request.client], found);
     if (request.committed_at > 0) note_commit(request, clients, compare, found);
   }
@@ -149,18 +175,10 @@ Races find_races(const Journal& journal, const RowComparison& compare) {
 
 std::string race_advice(const Race& race) {
   if (race.write == nullptr) return check::printable(late_response_advice(race));
-  const char* remedy =
-      "put the read and the write into one transaction, or make the write conditional on what was "
-      "read";
-  if (!writes_its_table(race))
-    remedy = "check the condition again in the statement or transaction that writes";
-  else if (race.write->sql.starts_with("INSERT") || race.write->sql.starts_with("insert"))
-    remedy =
-        "put the check and the insert into one transaction, or use a UNIQUE constraint with ON "
-        "CONFLICT";
   return check::printable(fmt::format(
-      "Two clients raced; {}. {}, and client {} then wrote in {} without reading again.", remedy,
-      stale_read_text(race), race.write->client, request_name(*race.write)));
+      "Two clients raced; {}. {}, and client {} then wrote in {} without reading again.",
+      stale_write_remedy(race), stale_read_text(race), race.write->client,
+      request_name(*race.write)));
 }
 
 std::set<std::uint64_t> race_requests(const Race& race) {
@@ -172,6 +190,7 @@ std::vector<std::string> race_lines(const Journal& journal, const Race& race) {
   std::deque<const RequestRecord*> shown;
   for (const RequestRecord& request : journal)
     if (request.turn >= race.first->turn && request.place &&
+        (&request == race.other || !is_routine(request)) &&
         request.turn <= (is_late ? race.first->late_turn : race.write->turn) &&
         (request.client == race.first->client || request.client == race.other->client))
       shown.push_back(&request);

@@ -49,7 +49,8 @@ std::map<std::uint64_t, Work> work_in(const Journal& journal) {
   // A request that is sent again has the baton of its first attempt, but no `transaction`.
   std::map<std::string_view, std::uint64_t> transactions;
   for (const RequestRecord& request : journal) {
-    if (!request.place || !request.outcome || request.late_copy_of > 0) continue;
+    if (!request.place || !request.outcome || request.late_copy_of > 0 || is_routine(request))
+      continue;
     std::uint64_t transaction = request.transaction;
     if (!request.baton.empty())
       transaction = transactions.try_emplace(request.baton, transaction).first->second;
@@ -69,6 +70,9 @@ std::optional<Unretried> find_unretried(const Journal& journal) {
   std::set<std::uint64_t> done;
   for (const Work& work : all | std::views::values | std::views::reverse) {
     if (work.first == nullptr) continue;
+    // The driver repeats such a request by itself, and the repetition is not listed here.
+    if (!work.is_transaction && (work.first->only_describes || work.first->is_from_driver))
+      continue;
     const std::uint64_t shape = work.first->access.work_shape;
     if (work.is_done) done.insert(shape);
     // Work that never had a result is replaced by its next attempt, however that ends.
