@@ -8,17 +8,24 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from simulated import ROOT
+from simulated import ROOT, SIM
 
 GALLERY = ROOT / "docs/examples/gallery"
 # Start-up is most of a seed's time, so the site packages are skipped.
 PYTHON = [sys.executable, "-S", "-E", "-B"]
 FOUND_WITHIN_SEEDS = 50
+INTERPRETERS = {".rb": "ruby", ".php": "php"}  # Their programs use the SQLite library.
+
+
+def with_library(scratch: Path, *command: str) -> list[str]:
+    """Puts `command` under `lockstep run`, with the database's path as its next argument."""
+    path = str(scratch / "app.db")
+    return [str(SIM.with_name("lockstep")), "run", "--database", path, "--", *command, path]
 
 
 @dataclass(frozen=True)
 class Program:
-    source: str  # In GALLERY: a Python file, or the folder of a Go module.
+    source: str  # In GALLERY: a script, or the folder of a Go module.
     advice: str  # A part of the advice that its bug must get.
     flags: tuple[str, ...] = ()
     advice_without_faults: str = ""  # Replaces `advice` if the shrunk failure needs no fault.
@@ -31,6 +38,8 @@ class Program:
         """Returns the command line, after building the program in `scratch` if it needs that."""
         if self.source.endswith(".py"):
             return [*PYTHON, str(GALLERY / self.source)]
+        if interpreter := INTERPRETERS.get(Path(self.source).suffix):
+            return with_library(scratch, interpreter, str(GALLERY / self.source))
         built = scratch / self.source
         subprocess.run(["go", "build", "-C", GALLERY / self.source, "-buildvcs=false", "-o", built],
                        env={**os.environ, "CGO_ENABLED": "0"}, check=True)
@@ -43,6 +52,8 @@ PROGRAMS = [
     Program("stale_cache.py", "A response arrived after a newer one"),
     Program("check_then_insert", "put the check and the insert into one transaction"),
     Program("late_starter.py", "put the check and the insert into one transaction"),
+    Program("overdraft.rb", "transaction began only after the read"),
+    Program("double_booking.php", "put the check and the insert into one transaction"),
     Program("expired_lease.py", "stood still",
             ("--faults", "all,pause_client", "--pause-limit", "0")),
     # This lease runs on the real clock. On a busy machine, it also expires while the holder's write
