@@ -13,6 +13,7 @@ env:
   LOCKSTEP_DIR: .  # The Lockstep source tree in your repository, such as a submodule.
   SEEDS: "2000"  # Seeds per run, over all shards. Each run continues with the next seeds.
   SIM_FLAGS: ""  # Try "--bug vote_not_persisted" to see a failure.
+  APP_TEST: ""  # Your application's test command, such as "python3 -m pytest tests/db".
 
 defaults:
   run:
@@ -84,3 +85,25 @@ jobs:
         with:
           check_name: lockstep-sim shard ${{ matrix.shard }}
           report_paths: junit.xml
+
+  application:
+    needs: build
+    runs-on: ubuntu-latest
+    container: buildpack-deps:bookworm-scm  # Use an image that can run APP_TEST.
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          submodules: true
+      - uses: actions/download-artifact@v8
+        with:
+          name: lockstep-sim
+      - name: Test the application
+        run: |
+          if [ -z "$APP_TEST" ]; then echo "APP_TEST is not set"; exit 0; fi
+          tar -xf lockstep-sim.tar
+          lockstep-sim/run test --seeds 1..100 --test-retries --fail-fast \
+            -- sh -c "$APP_TEST" | tee report.txt
+      - name: Show the failure report in the summary
+        if: failure()
+        run: sed 's/^/    /' report.txt >>"$GITHUB_STEP_SUMMARY"

@@ -4,6 +4,7 @@ variables:
   LOCKSTEP_DIR: .  # The Lockstep source tree in your repository, such as a submodule.
   SEEDS: "2000"  # Seeds per pipeline, over all shards. Each pipeline continues with the next seeds.
   SIM_FLAGS: ""  # Try "--bug vote_not_persisted" to see a failure.
+  APP_TEST: ""  # Your application's test command, such as "python3 -m pytest tests/db".
 
 lockstep-build:
   stage: build
@@ -48,5 +49,27 @@ lockstep-sweep:
     paths:
       - junit.xml
       - failures
+    reports:
+      junit: junit.xml
+
+lockstep-application:
+  stage: test
+  needs: [lockstep-build]
+  image: buildpack-deps:bookworm-scm  # Use an image that can run APP_TEST.
+  timeout: 1h
+  rules:
+    - if: $APP_TEST && $CI_PIPELINE_SOURCE != "merge_request_event"
+  variables:
+    GIT_SUBMODULE_STRATEGY: normal
+  script:
+    - tar -xf lockstep-sim.tar
+    - >-
+      lockstep-sim/run test --seeds 1..100 --test-retries --fail-fast --junit junit.xml
+      -- sh -c "$APP_TEST"
+  artifacts:
+    when: always
+    expire_in: 30 days
+    paths:
+      - junit.xml
     reports:
       junit: junit.xml

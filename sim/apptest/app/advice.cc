@@ -236,6 +236,44 @@ void advise_on_queue(const Journal& journal, Advice& advice) {
   advice.requests.insert(queued->id);
 }
 
+std::string_view how_it_failed(const RequestRecord& request) {
+  if (request.was_aborted())
+    return request.access.leaves_transaction == false ? "was aborted at its COMMIT" : "was aborted";
+  return request.is_conflict ? "conflicted with another transaction" : "was lost";
+}
+
+void advise_on_failed_commit(const RequestRecord& request, Advice& advice) {
+  if (!request.was_aborted() || request.access.leaves_transaction != false) return;
+  advice.sentences.push_back(
+      fmt::format("Check that the application does not ignore the error of COMMIT, and that its "
+                  "retry covers the COMMIT too. "
+                  "The COMMIT in {} failed, so that transaction stored nothing.",
+                  request_name(request)));
+}
+
+// The requests cannot tell a retry from new work that begins with the same statement.
+bool advise_on_abort(const Journal& journal, Advice& advice) {
+  const std::optional<Aborted> aborted = find_aborted(journal);
+  if (!aborted) return false;
+  advice.sentences.push_back(check::printable(fmt::format(
+      "A transaction began with {} in {}, and {} in {}. If {} began its retry, the application's "
+      "code ran twice, and the rollback did not undo its effects outside the database, such as "
+      "appending to a list or sending an email. Move them after the commit.",
+      aborted->first->sql, request_name(*aborted->first), how_it_failed(*aborted->failed),
+      request_name(*aborted->failed), request_name(*aborted->again))));
+  advice.requests.insert({aborted->first->id, aborted->failed->id, aborted->again->id});
+  if (aborted->before != nullptr) {
+    advice.sentences.push_back(check::printable(fmt::format(
+        "The two transactions differed: {} had {}, but {} had {}. If the first attempt changed an "
+        "object that the retry used, load or create that object inside the retried function.",
+        request_name(*aborted->before), request_sql(*aborted->before),
+        request_name(*aborted->after), request_sql(*aborted->after))));
+    advice.requests.insert({aborted->before->id, aborted->after->id});
+  }
+  advise_on_failed_commit(*aborted->failed, advice);
+  return true;
+}
+
 void advise_on_giving_up(const Journal& journal, Advice& advice) {
   const std::optional<Unretried> work = find_unretried(journal);
   if (work && work->is_transaction) {
@@ -244,10 +282,10 @@ void advise_on_giving_up(const Journal& journal, Advice& advice) {
                     "the clients' "
                     "run_transaction(), retry_atomic and RunTransaction() do. It began with {} in "
                     "{}, and {} in {}.",
-                    work->first->sql, request_name(*work->first),
-                    work->failed->is_conflict ? "conflicted with another transaction" : "was lost",
+                    work->first->sql, request_name(*work->first), how_it_failed(*work->failed),
                     request_name(*work->failed))));
     advice.requests.insert({work->first->id, work->failed->id});
+    advise_on_failed_commit(*work->failed, advice);
     return;
   }
   const bool ends_in_failure =
@@ -293,7 +331,7 @@ void advise_on_stall(const Journal& journal, Advice& advice) {
 }  // namespace
 
 void add_possible_causes(const Journal& journal, Advice& advice) {
-  advise_on_repetition(journal, advice);
+  if (!advise_on_abort(journal, advice)) advise_on_repetition(journal, advice);
   advise_on_stall(journal, advice);
 }
 
@@ -306,6 +344,13 @@ Advice advise(const Journal& journal, Symptom symptom) {
     advise_on_unknown_outcome(journal, advice);
   advise_on_pause(journal, advice);
   advise_on_stale_read(journal, advice);
+  if (symptom == Symptom::invariant_violated && advice.sentences.empty()) {
+    // An invariant ends the run at once, so the work of other clients may still have been retried.
+    const std::optional<Unretried> work = find_unretried(journal);
+    if (work && work->failed->was_aborted() && work->failed->client == journal.back().client &&
+        !find_aborted(journal))
+      advise_on_giving_up(journal, advice);
+  }
   if (symptom != Symptom::command_failed) return advice;
   advise_on_queue(journal, advice);
   if (advice.sentences.empty()) advise_on_giving_up(journal, advice);

@@ -198,6 +198,8 @@ AppRun summarize_session(Session& session, const std::optional<Violation>& of_co
              .fault_count = session.fault_count(),
              .unused_faults = unused_faults(session),
              .has_abandoned_key = has_abandoned_key(session.journal()),
+             .has_write_transaction = session.attempts().has_write_transaction(),
+             .has_retry = session.attempts().has_retry(),
              .requests = session.requests(),
              .virtual_time = session.world().now().time_since_epoch(),
              .events = session.world().queue().events_run()};
@@ -229,6 +231,9 @@ Warnings unused_faults(const Session& session) {
         "{}: {}", faults_text({listed[i]}),
         listed[i].place >= session.next_place()
             ? "the run ended before request " + place_text(session.next_place())
+        : listed[i].kind == AppFaultKind::abort_transaction
+            ? "faults were paused, or that request continued no write transaction that may be "
+              "aborted"
             : "there was no such attempt, faults were paused, or there was no node to act on");
   }
   if (session.armed())

@@ -38,7 +38,9 @@ struct AppRun {
   bool has_all_faults = true;                   // False if the session had too many to remember.
   std::uint64_t fault_count = 0;                // Including the faults on demand.
   Warnings unused_faults = {};
-  bool has_abandoned_key = false;  // A client gave up on a commit that it had sent with a key.
+  bool has_abandoned_key = false;      // A client gave up on a commit that it had sent with a key.
+  bool has_write_transaction = false;  // See TransactionAttempts for both.
+  bool has_retry = false;
   std::uint64_t requests = 0;
   Duration virtual_time{};
   std::uint64_t events = 0;

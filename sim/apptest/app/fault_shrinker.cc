@@ -30,6 +30,8 @@ std::vector<ClientFault> without_range(const std::vector<ClientFault>& faults, s
   return rest;
 }
 
+constexpr unsigned kLoneAbortsMax = 8;
+
 class FaultShrinker {
  public:
   FaultShrinker(AppRun failure, const FaultTrial& trial)
@@ -72,9 +74,25 @@ class FaultShrinker {
     const std::size_t before = best_.faults.size();
     if (before == 0) return false;
     if (drop(0, before) || (is_concurrent_ && accept({}, std::nullopt))) return true;
+    if (before > 1 && keep_one_abort()) return true;
     for (std::size_t size = (before + 1) / 2; !out_of_time_; size = (size + 1) / 2)
       if (!drop_ranges(size) && size == 1) break;
     return best_.faults.size() < before;
+  }
+
+  // A retry repeats requests, so dropping a fault moves each later abort to another statement.
+  // This tries the newest aborts alone, each at its own statement.
+  bool keep_one_abort() {
+    unsigned trials = 0;
+    for (std::size_t i = best_.client_faults.size(); i-- > 0 && trials < kLoneAbortsMax;) {
+      ClientFault alone = best_.client_faults[i];
+      if (alone.fault.kind != AppFaultKind::abort_transaction) continue;
+      alone.is_at_statement = true;
+      ++trials;
+      if (accept({alone}, is_concurrent_ ? std::optional(best_.schedule.order) : std::nullopt))
+        return true;
+    }
+    return false;
   }
 
   // From the back, so that the places of the remaining faults are those that were seen.

@@ -153,7 +153,9 @@ std::uint64_t Session::submit(RequestRecord described, api::Request request, Rep
   if (record.turn > 0) describe_queries(request, record);
   if (record.place) {
     assign_place(record);
-    begin_fault(record);
+    if (const Streams::Stream* const stream = streams_.find(record.baton))
+      record.transaction = stream->transaction;
+    begin_fault(record, request);
   }
   if (record.has_fault(AppFaultKind::delay_request)) hold_back(record, request);
   const std::uint64_t id = record.id;
@@ -182,6 +184,11 @@ void Session::send(RequestRecord& record, api::Request request, Reply reply) {
     if (const auto call = calls_.find(id); call != calls_.end())
       call->second.response = std::move(response);
   };
+  if (auto abort = std::exchange(abort_, {})) {
+    if (!send_after_abort(world_, machine, *std::move(abort), std::move(request), take_response))
+      finish(id);
+    return;
+  }
   if ((record.fault && drops_request(record.fault->kind)) ||
       !features_.send(id, machine, std::move(request), take_response))
     finish(id);
@@ -252,6 +259,7 @@ void Session::abandon_transaction() {
 void Session::forget_clients() {
   streams_ = {};
   budget_ = {};
+  attempts_.forget_clients();
   tests_.forget_open_tests();
   abandon_transaction();
 }
@@ -263,6 +271,7 @@ void Session::count_outcome(const RequestRecord& record) {
   if (record.is_lookup) return;
   has_new_failure_ = has_new_failure_ || client.last_failed;
   budget_.count(record);
+  attempts_.count(record);
   if (client.last_failed && record.turn > 0 && record.turn <= kOrderRequestsMax &&
       !client_faults_.empty())
     client_faults_.back().failed_turns.push_back(record.turn);

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "api/http/message.h"
+#include "sim/apptest/app/clients/attempts.h"
 #include "sim/apptest/app/clients/faults.h"
 #include "sim/apptest/app/clients/journal.h"
 #include "sim/apptest/app/clients/retry_budget.h"
@@ -23,6 +24,7 @@
 #include "sim/apptest/app/features.h"
 #include "sim/apptest/app/node_faults.h"
 #include "sim/apptest/app/test_progress.h"
+#include "sim/apptest/app/transaction_abort.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -132,6 +134,7 @@ class Session {
   [[nodiscard]] const SessionOptions& options() const { return options_; }
   [[nodiscard]] const CommitWatch& commits() const { return commits_; }
   [[nodiscard]] const Streams& streams() const { return streams_; }
+  [[nodiscard]] const TransactionAttempts& attempts() const { return attempts_; }
   [[nodiscard]] TimePoint now() const { return world_.now(); }
   [[nodiscard]] NodeFaults& node_faults() { return node_faults_; }
   [[nodiscard]] TestProgress& tests() { return tests_; }
@@ -171,7 +174,13 @@ class Session {
   std::optional<AppFault> fault_for_commit(const RequestRecord& record);
   // The request was given its fault before another client's failure spent the retry budget.
   [[nodiscard]] bool is_fault_outdated(const RequestRecord& record) const;
-  void begin_fault(RequestRecord& record);
+  // Faults and their retries can hide a narrow race, so some seeds explore only the order.
+  [[nodiscard]] bool explores_only_order() const;
+  // Whether a request without another fault gets abort_transaction.
+  [[nodiscard]] bool wants_abort(const RequestRecord& record) const;
+  // Sets `abort_` and returns the effect. Errc::refused: the request has no transaction to abort.
+  Result<std::string> begin_abort(const RequestRecord& record, const api::Request& request);
+  void begin_fault(RequestRecord& record, const api::Request& request);
   void note_fault(RequestRecord& record, AppFault fault, std::string effect);
   void note_armed_fault(RequestRecord& record, std::string effect);
   void strike_write(RequestRecord& record);
@@ -210,6 +219,8 @@ class Session {
   std::deque<LateRequest> late_;
   RetryBudget budget_;
   Streams streams_;
+  TransactionAttempts attempts_;
+  std::optional<TransactionAbort> abort_;  // From begin_fault() until send().
   std::map<ClientId, Client> clients_;
   ClientId last_client_ = 0;  // Of the newest request with a place.
   bool has_new_failure_ = false;

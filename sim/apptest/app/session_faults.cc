@@ -8,6 +8,7 @@
 #include "sim/apptest/app/clients/unretried.h"
 #include "sim/apptest/app/session.h"
 #include "sim/apptest/workload/sql_text.h"
+#include "sim/check/history/printable.h"
 
 namespace lockstep::sim {
 namespace {
@@ -123,7 +124,8 @@ std::optional<AppFault> Session::fault_for(const RequestRecord& record) {
   const FaultChoice& choice = options_.faults;
   const ClientId client = record.turn > 0 ? record.client : 0;
   for (const ClientFault& each : choice.of_clients)
-    if (each.client == client && each.fault.place == record.own_place) return each.fault;
+    if (each.client == client && !each.is_at_statement && each.fault.place == record.own_place)
+      return each.fault;
   has_several_clients_ = has_several_clients_ || client > 1;
   if (std::ranges::count(choice.listed, place_, &AppFault::place) == 0)
     if (const auto aimed = fault_for_commit(record)) return aimed;
@@ -133,10 +135,7 @@ std::optional<AppFault> Session::fault_for(const RequestRecord& record) {
     aimed_pauses_ += fault ? 1 : 0;
   }
   if (!fault || std::ranges::count(choice.listed, *fault) > 0) return fault;
-  // Faults and their retries can hide a narrow race, so some seeds explore only the order.
-  if (has_several_clients_ && options_.seed % kOrderOnlySeeds == 0 &&
-      std::ranges::none_of(choice.kinds, is_opt_in))
-    return std::nullopt;
+  if (explores_only_order()) return std::nullopt;
   // Drawn faults spare a client that keeps failing, and never take down a second node.
   if (budget_.is_spent() || (is_node_fault(fault->kind) && node_faults_.any())) return std::nullopt;
   if (!kills_application(fault->kind) && !is_delay(fault->kind)) return fault;
@@ -148,27 +147,61 @@ std::optional<AppFault> Session::fault_for(const RequestRecord& record) {
   return fault;
 }
 
+bool Session::explores_only_order() const {
+  return has_several_clients_ && options_.seed % kOrderOnlySeeds == 0 &&
+         std::ranges::none_of(options_.faults.kinds, is_opt_in);
+}
+
+bool Session::wants_abort(const RequestRecord& record) const {
+  if (attempts_.abortable(record) == nullptr) return false;
+  for (const ClientFault& each : options_.faults.of_clients)
+    if (each.is_at_statement)
+      return injected_.empty() && each.client == (record.turn > 0 ? record.client : 0) &&
+             each.statement == attempts_.place_of(record);
+  return !explores_only_order() && !budget_.is_spent() &&
+         options_.faults.aborts(options_.seed, place_, record.access.leaves_transaction == false);
+}
+
+Result<std::string> Session::begin_abort(const RequestRecord& record, const api::Request& request) {
+  const TransactionAttempts::Attempt* const attempt = attempts_.abortable(record);
+  if (attempt != nullptr && !attempts_.may_be_last_attempt(record))
+    abort_ = prepare_abort(world_, request, record.baton);
+  if (attempt == nullptr || !abort_) return fail(Errc::refused, "there is no transaction to abort");
+  // The seed alone chooses, so that the error stays the same while a failure is shrunk.
+  abort_->is_conflict = attempt->may_conflict(abort_->is_concurrent_mode) &&
+                        Rng(options_.seed).derive("error of aborts").chance(1, 2);
+  return check::printable(
+      fmt::format("{} for the transaction that began with {}",
+                  abort_->is_conflict ? "SQLITE_BUSY_SNAPSHOT" : "TRANSACTION_ABORTED",
+                  attempt->beginning.empty() ? request_sql(record) : attempt->beginning));
+}
+
 bool Session::is_fault_outdated(const RequestRecord& record) const {
   return !record.is_fault_on_demand && record.turn > 0 && record.id != last_id_ &&
          budget_.is_spent();
 }
 
-void Session::begin_fault(RequestRecord& record) {
+void Session::begin_fault(RequestRecord& record, const api::Request& request) {
   using enum AppFaultKind;
   if (armed_ && armed_->kind == lose_request)
     return note_armed_fault(record, "the request is lost");
   if (std::exchange(last_place_, place_) == place_ || !allows_faults_ || tests_.pauses_faults())
     return;
-  const auto fault = fault_for(record);
+  auto fault = fault_for(record);
+  if (!fault && wants_abort(record)) fault = AppFault{.kind = abort_transaction};
   if (!fault) return;
   Result<std::string> effect = effect_on_request(*fault, options_.retry_limit);
-  if (effect->empty()) effect = inject(fault->kind, fault->length);
+  if (fault->kind == abort_transaction)
+    effect = begin_abort(record, request);
+  else if (effect->empty())
+    effect = inject(fault->kind, fault->length);
   if (!effect) return;
   note_fault(record, *fault, std::move(*effect));
   if (injected_.size() == kSessionFaultsMax) return;
   injected_.push_back(*record.fault);
   client_faults_.push_back({.client = record.turn > 0 ? record.client : 0, .fault = *fault});
   client_faults_.back().fault.place = record.own_place;
+  if (abort_) client_faults_.back().statement = attempts_.place_of(record);
 }
 
 void Session::strike_write(RequestRecord& record) {

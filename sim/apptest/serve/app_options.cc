@@ -165,6 +165,7 @@ bool set_app_switch(const std::string& name, AppOptions& options) {
   for (const auto& [flag, is_on] : {std::pair("--help", &options.help),
                                     {"--verbose", &options.verbose},
                                     {"--foreign-keys", &options.session.foreign_keys},
+                                    {"--test-retries", &options.test_retries},
                                     {"--json", &options.json},
                                     {"--fail-fast", &options.fail_fast}})
     if (name == flag) return *is_on = true;
@@ -220,6 +221,8 @@ constexpr std::string_view kClusterFlagsHelp =
                          partition, stale_read, stall_retry; lose_response@7 is that fault at
                          request 7. These must be named, as in all,pause_client: delay_request,
                          delay_response, pause_client, kill_app_before, kill_app_after
+  --test-retries         also abort write transactions, at any statement or at COMMIT, with an error
+                         that the application must retry; a fourth attempt is never aborted
   --retry-limit TIME     stall_retry holds the retry of a commit for this much real time, so that a
                          client with a shorter timeout gives up (default 3s); 0 turns it off
   --delay-limit TIME     reset a delayed request's connection if its client has not timed out
@@ -254,7 +257,7 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments) 
   options.session.faults = parse_faults(options.faults).value();
   bool has_seeds = false;
   std::vector<std::string_view> with_value(kValueFlags.begin(), kValueFlags.end());
-  std::vector<std::string_view> switches = {"--verbose", "--foreign-keys"};
+  std::vector<std::string_view> switches = {"--verbose", "--foreign-keys", "--test-retries"};
   with_value.insert(with_value.end(), kFeatureValueFlags.begin(), kFeatureValueFlags.end());
   switches.insert(switches.end(), kFeatureSwitches.begin(), kFeatureSwitches.end());
   const auto end = options.is_test ? std::ranges::find(arguments, "--") : arguments.end();
@@ -277,6 +280,7 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments) 
       options.replay_flags += fmt::format(" {} {}", name, shell_word(value));
     has_seeds = has_seeds || name.starts_with("--seed");
   }
+  options.session.faults.tests_retries = options.test_retries;
   TRY(settle_order(options));
   if (options.is_test && !options.help) TRY(check_test_options(options, has_seeds));
   return options;
@@ -353,6 +357,9 @@ See docs/testing/applications.md.
 std::string app_replay_command(const AppOptions& options, std::uint64_t seed,
                                std::string_view faults, std::string_view order) {
   std::string command = fmt::format("lockstep-sim test --seed {}", seed);
+  // Recorded faults list their aborts, and the seed must draw no others.
+  if (faults.empty() && options.test_retries) command += " --test-retries";
+  if (faults.empty()) faults = options.faults;
   if (faults != "all") command += " --faults " + shell_word(faults);
   if (!order.empty()) command += " --order " + shell_word(order);
   command += options.replay_flags + " --";

@@ -28,6 +28,7 @@ struct AppOptions {
   std::string order_flag;  // As it was given, or empty.
   Duration delay_limit = ScheduleOptions().delay_limit;
   bool verbose = false;
+  bool test_retries = false;
 
   // Only for `test`.
   std::vector<std::string> command;
@@ -52,7 +53,8 @@ Result<AppOptions> parse_app_options(const std::vector<std::string>& arguments);
 // The session for one seed. With --verbose it prints each request to standard output.
 SessionOptions session_options(const AppOptions& options, std::uint64_t seed, const Ports& ports);
 std::string app_usage(bool is_test);
-// The command that runs one seed with these faults, and in this order unless it is empty.
+// The command that runs one seed with these faults, or with the options' if `faults` is empty, and
+// in this order unless it is empty.
 std::string app_replay_command(const AppOptions& options, std::uint64_t seed,
                                std::string_view faults, std::string_view order);
 

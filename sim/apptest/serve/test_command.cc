@@ -46,6 +46,9 @@ constexpr std::size_t kDivergenceWarning = SIZE_MAX;
 constexpr std::size_t kConcurrentMark = SIZE_MAX - 1;
 constexpr std::size_t kStalledMark = SIZE_MAX - 2;
 constexpr std::size_t kGaveUpMark = SIZE_MAX - 3;
+// These say that it had a write transaction, and that the application retried one.
+constexpr std::size_t kTransactionMark = SIZE_MAX - 4;
+constexpr std::size_t kRetriedMark = SIZE_MAX - 5;
 constexpr std::string_view kNoOverlapWarning =
     "no two clients ever had requests at the same time, so no race was tested. If the command has "
     "concurrent clients, look for a lock or a pool of one connection that serializes them, or "
@@ -162,6 +165,8 @@ class TestCommand {
     if (std::ranges::count(run->faults, AppFaultKind::stall_retry, &AppFault::kind) > 0)
       report.warnings[kStalledMark] = "stalled";
     if (run->has_abandoned_key) report.warnings[kGaveUpMark] = "gave up";
+    if (run->has_write_transaction) report.warnings[kTransactionMark] = "transaction";
+    if (run->has_retry) report.warnings[kRetriedMark] = "retried";
     if (!run->violation) return report;
     const Recording recording = recording_of(*run);
     report.diagnosis =
@@ -185,7 +190,19 @@ class TestCommand {
           "timeout in the test, or raise --retry-limit above their timeout, which is 30s by "
           "default",
           to_string(options_.session.retry_limit), counted(stalled_seeds_, "seed")));
+    if (retried_seeds_ == 0 && (transaction_seeds_ > 0 || options_.test_retries))
+      all.push_back(fmt::format("no transaction was retried after an abort or a conflict. {}",
+                                retry_remedy()));
     return all;
+  }
+
+  [[nodiscard]] std::string_view retry_remedy() const {
+    if (!options_.test_retries) return "Pass --test-retries to test the application's retry code";
+    if (transaction_seeds_ == 0)
+      return "--test-retries aborts only write transactions of several requests, and the command "
+             "had none";
+    return "Run more seeds, and check that the test has a write transaction outside its setup and "
+           "does not ignore its errors";
   }
 
   // Prints `text` if nothing has shown progress for kProgressInterval.
@@ -205,6 +222,8 @@ class TestCommand {
     results_.totals.add(report);
     for (const auto& [mark, seeds] : {std::pair(kConcurrentMark, &concurrent_seeds_),
                                       {kStalledMark, &stalled_seeds_},
+                                      {kTransactionMark, &transaction_seeds_},
+                                      {kRetriedMark, &retried_seeds_},
                                       {kGaveUpMark, &gave_up_seeds_}}) {
       *seeds += report.warnings.count(mark);
       results_.totals.warnings.erase(mark);
@@ -329,8 +348,7 @@ class TestCommand {
   }
 
   [[nodiscard]] std::string replay_command(std::uint64_t seed, const Recording& recording) const {
-    return app_replay_command(options_, seed,
-                              recording.faults.empty() ? options_.faults : recording.faults,
+    return app_replay_command(options_, seed, recording.faults,
                               recording.order.empty() ? options_.order_flag : recording.order);
   }
 
@@ -393,6 +411,8 @@ class TestCommand {
   std::uint64_t concurrent_seeds_ = 0;
   std::uint64_t stalled_seeds_ = 0;
   std::uint64_t gave_up_seeds_ = 0;
+  std::uint64_t transaction_seeds_ = 0;
+  std::uint64_t retried_seeds_ = 0;
   const WallClock::time_point began_ = WallClock::now();
   WallClock::time_point progress_at_ = began_;
 };

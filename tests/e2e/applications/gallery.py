@@ -52,8 +52,9 @@ PROGRAMS = [
     Program("stale_cache.py", "A response arrived after a newer one"),
     Program("check_then_insert", "put the check and the insert into one transaction"),
     Program("late_starter.py", "put the check and the insert into one transaction"),
-    Program("overdraft.rb", "transaction began only after the read"),
-    Program("double_booking.php", "put the check and the insert into one transaction"),
+    Program("overdraft.rb", "transaction began only after the read", ("--test-retries",)),
+    Program("double_booking.php", "put the check and the insert into one transaction",
+            ("--test-retries",)),
     Program("expired_lease.py", "stood still",
             ("--faults", "all,pause_client", "--pause-limit", "0")),
     # This lease runs on the real clock. On a busy machine, it also expires while the holder's write

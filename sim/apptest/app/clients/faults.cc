@@ -17,7 +17,7 @@ namespace {
 constexpr auto kAppFaultNames = std::to_array<std::string_view>(
     {"lose_response", "lose_request", "stall_retry", "kill_in_request", "kill_leader",
      "kill_follower", "partition", "stale_read", "delay_request", "delay_response", "pause_client",
-     "kill_app_before", "kill_app_after"});
+     "kill_app_before", "kill_app_after", "abort_transaction"});
 // A seed gives a fault to one request in so many.
 constexpr auto kFaultIntervals = std::to_array<std::uint64_t>({4, 10, 25});
 // In seconds. They exceed the usual lengths of a lease.
@@ -30,6 +30,11 @@ constexpr auto kAimedPauseIntervals = std::to_array<std::uint64_t>({2, 3, 10});
 constexpr std::uint64_t kStallingSeeds = 4;
 // Such a seed loses the response to one in so many commits, until it has stalled a retry.
 constexpr auto kAimedLossIntervals = std::to_array<std::uint64_t>({3, 8, 30});
+
+// Seeds take turns to abort at one in so many statements. With 0 they abort only at COMMIT, which a
+// long transaction would otherwise reach only in its last attempt.
+constexpr auto kAbortIntervals = std::to_array<std::uint64_t>({16, 4, 0});
+constexpr std::uint64_t kCommitAbortInterval = 3;
 
 Duration draw_pause(Rng& rng) {
   return seconds(kPauseLengths.at(rng.below(kPauseLengths.size())));
@@ -67,6 +72,10 @@ Status add_fault_item(std::string_view item, FaultChoice& choice) {
     return fail(Errc::invalid, fmt::format("unknown fault \"{}\"; the faults are {}",
                                            item.substr(0, at), fmt::join(kAppFaultNames, ", ")));
   if (at == std::string_view::npos) {
+    if (kind == AppFaultKind::abort_transaction)
+      return fail(Errc::invalid,
+                  "pass --test-retries to let seeds draw abort_transaction, or name a request, as "
+                  "in abort_transaction@7");
     choice.kinds.push_back(*kind);
     return {};
   }
@@ -191,6 +200,13 @@ std::optional<AppFault> FaultChoice::aimed_loss(std::uint64_t seed, RequestPlace
   Rng rng = of_seed.derive("step", place.step).derive("attempt", place.attempt);
   if (!rng.chance(1, interval)) return std::nullopt;
   return AppFault{.kind = AppFaultKind::lose_response, .place = place};
+}
+
+bool FaultChoice::aborts(std::uint64_t seed, RequestPlace place, bool is_commit) const {
+  const std::uint64_t interval =
+      is_commit ? kCommitAbortInterval : kAbortIntervals.at(seed % kAbortIntervals.size());
+  Rng rng = Rng(seed).derive("aborts").derive("step", place.step).derive("attempt", place.attempt);
+  return tests_retries && interval != 0 && rng.chance(1, interval);
 }
 
 Result<FaultChoice> parse_faults(std::string_view text) {

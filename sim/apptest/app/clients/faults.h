@@ -25,11 +25,12 @@ enum class AppFaultKind : std::uint8_t {
   partition,   // The leader is cut off from the other nodes.
   stale_read,  // A follower stops applying entries, and serves all reads at level `none`.
   // The rest are not part of "all".
-  delay_request,    // The client times out, and the request arrives after its next ones.
-  delay_response,   // The request is executed, and the client times out.
-  pause_client,     // Time passes and other clients run before the client gets its response.
-  kill_app_before,  // The application is killed and restarted, and the request is lost.
-  kill_app_after,   // Likewise, but the request is executed.
+  delay_request,      // The client times out, and the request arrives after its next ones.
+  delay_response,     // The request is executed, and the client times out.
+  pause_client,       // Time passes and other clients run before the client gets its response.
+  kill_app_before,    // The application is killed and restarted, and the request is lost.
+  kill_app_after,     // Likewise, but the request is executed.
+  abort_transaction,  // Its transaction fails with a retryable error. See --test-retries.
 };
 inline constexpr Duration kAppFaultLengthMax = std::chrono::hours(24);
 
@@ -65,11 +66,20 @@ struct AppFault {
 // "lose_response@7,kill_leader@9.2:800ms", or "none".
 std::string faults_text(const std::vector<AppFault>& faults);
 
+// Names a request of a client's write transaction, however many attempts have failed before it.
+struct StatementPlace {
+  std::uint64_t transaction = 0;  // The number of write transactions that the client has finished.
+  std::uint64_t request = 0;      // The number of earlier requests in this one.
+  friend bool operator==(const StatementPlace&, const StatementPlace&) = default;
+};
+
 // A fault whose place counts only one client's requests, so that it survives a change of the order.
 struct ClientFault {
   ClientId client = 0;  // 0: the requests were not ordered, and the place counts all of them.
   AppFault fault = {};
   std::vector<std::uint64_t> failed_turns = {};  // RequestRecord::turn of what it made fail.
+  StatementPlace statement = {};                 // Only of abort_transaction.
+  bool is_at_statement = false;  // It is the run's only fault, and `statement` replaces its place.
 };
 
 // Which faults a run has. Without any member it has none.
@@ -77,6 +87,7 @@ struct FaultChoice {
   std::vector<AppFaultKind> kinds = {};  // The seed draws among these.
   std::vector<AppFault> listed = {};
   std::vector<ClientFault> of_clients = {};
+  bool tests_retries = false;  // The seed also draws abort_transaction.
 
   [[nodiscard]] bool may_kill_application() const;
   // The same seed and place always give the same fault.
@@ -87,6 +98,8 @@ struct FaultChoice {
   [[nodiscard]] bool stalls_retry(std::uint64_t seed) const;
   // A further draw, of lose_response only, for a commit whose retry is to be stalled.
   [[nodiscard]] static std::optional<AppFault> aimed_loss(std::uint64_t seed, RequestPlace place);
+  // A further draw, of abort_transaction only, for a request of a write transaction.
+  [[nodiscard]] bool aborts(std::uint64_t seed, RequestPlace place, bool is_commit) const;
 };
 // Reads the value of --faults: "none", or a list of "all", kinds, and faults with their places.
 Result<FaultChoice> parse_faults(std::string_view text);

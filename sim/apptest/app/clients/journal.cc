@@ -99,13 +99,6 @@ bool skip_to_member(std::string_view& json, std::string_view name) {
   return false;
 }
 
-// "" if the baton is null.
-std::string baton_in(std::string_view json) {
-  constexpr std::size_t kBatonBytesMax = 512;
-  if (!skip_to_member(json, "baton") || json.front() != '"') return "";
-  return std::string(string_after(json, "").substr(0, kBatonBytesMax));
-}
-
 // The first Hrana values in a request or response.
 std::string hrana_values(std::string_view json) {
   std::string values;
@@ -238,6 +231,12 @@ std::string command_in(const api::Request& request, const api::Params& params) {
 
 }  // namespace
 
+std::string baton_in(std::string_view json) {
+  constexpr std::size_t kBatonBytesMax = 512;
+  if (!skip_to_member(json, "baton") || json.front() != '"') return "";
+  return std::string(string_after(json, "").substr(0, kBatonBytesMax));
+}
+
 void describe_queries(const api::Request& request, RequestRecord& record) {
   if (record.access.reads.empty() || !record.access.writes.empty() ||
       request.body.size() > kQueryBodyBytesMax)
@@ -367,6 +366,8 @@ void describe_response(const api::Response* response, RequestRecord& record) {
   };
   record.outcome = check::Outcome::ok;
   if (response->status == 503 || response->status == 408 || mentions(kTransientFailures))
+    record.outcome = check::Outcome::fail;
+  if (record.is_conflict && record.has_fault(AppFaultKind::abort_transaction))
     record.outcome = check::Outcome::fail;
   if (mentions(kUnknownOutcomes)) record.outcome = check::Outcome::info;
   record.result = std::to_string(response->status);

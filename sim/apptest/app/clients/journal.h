@@ -79,10 +79,15 @@ struct RequestRecord {
   std::uint64_t missed_commit = 0;  // A write that this local read came too early to see.
 
   [[nodiscard]] bool has_fault(AppFaultKind kind) const { return fault && fault->kind == kind; }
+  [[nodiscard]] bool was_aborted() const {
+    return has_fault(AppFaultKind::abort_transaction) && outcome == check::Outcome::fail;
+  }
 };
 
 using Journal = std::deque<RequestRecord>;
 
+// The baton of a Hrana request or response, or "" if it is null.
+std::string baton_in(std::string_view json);
 // Fills in what the request itself says.
 RequestRecord describe_request(const api::Request& request);
 // Fills in `queries`, if the request only reads.

@@ -65,6 +65,7 @@ void add_statement(const Words& words, SqlAccess& access) {
   const std::string& verb = words.front();
   const auto has = [&words](std::string_view word) { return std::ranges::count(words, word) > 0; };
   if (verb == "begin") access.leaves_transaction = true;
+  if (verb == "begin" && has("exclusive")) access.is_exclusive = true;
   if (verb == "commit" || verb == "end" || (verb == "rollback" && !has("to"))) {
     access.leaves_transaction = false;
     access.rolls_back = verb == "rollback";

@@ -17,6 +17,7 @@ struct SqlAccess {
   TableNames reads = {};
   TableNames writes = {};
   bool takes_writer = false;  // It writes, or begins an immediate or exclusive transaction.
+  bool is_exclusive = false;  // It has BEGIN EXCLUSIVE.
   // Whether a transaction is open afterwards. Empty if the SQL leaves that as it was.
   std::optional<bool> leaves_transaction = {};
   bool rolls_back = false;  // It ends a transaction with ROLLBACK.

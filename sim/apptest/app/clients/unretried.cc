@@ -7,6 +7,7 @@
 #include <ranges>
 #include <set>
 #include <string_view>
+#include <utility>
 
 namespace lockstep::sim {
 namespace {
@@ -21,12 +22,14 @@ bool committed_unseen(const RequestRecord& request) {
 // An interactive transaction, or a request outside of one.
 struct Work : Unretried {
   const RequestRecord* first_failed = nullptr;
-  bool has_result = false;  // A statement succeeded.
+  std::vector<const RequestRecord*> statements;  // Without transaction control.
+  bool has_result = false;                       // A statement succeeded.
   bool has_written = false;
   bool is_done = false;  // It committed, or had a result outside a transaction.
 
   void add(const RequestRecord& request) {
     if (first == nullptr && request.access.work_count > 0) first = &request;
+    if (request.access.work_count > 0 && !request.only_describes) statements.push_back(&request);
     has_written = has_written || request.access.takes_writer;
     const bool ends = !is_transaction || request.access.leaves_transaction == false;
     // The application loses nothing if a rollback fails, or the COMMIT after its reads.
@@ -34,7 +37,7 @@ struct Work : Unretried {
     const bool is_harmless =
         is_transaction && ends && has_result && !has_written && failed == nullptr;
     if (!is_harmless && (request.outcome != check::Outcome::ok || request.is_conflict)) {
-      failed = &request;
+      if (failed == nullptr || !failed->was_aborted()) failed = &request;
       if (first_failed == nullptr) first_failed = failed;
       return;
     }
@@ -97,6 +100,26 @@ std::vector<Repeated> find_repeated(const Journal& journal) {
     before = work;
   }
   return repeated;
+}
+
+std::optional<Aborted> find_aborted(const Journal& journal) {
+  const std::map<std::uint64_t, Work> all = work_in(journal);
+  std::map<std::pair<ClientId, std::uint64_t>, const Work*> next;  // By the first statement.
+  for (const Work& work : all | std::views::values | std::views::reverse) {
+    if (work.first == nullptr || !work.is_transaction) continue;
+    const Work* const again =
+        std::exchange(next[{work.first->client, work.first->access.work_shape}], &work);
+    if (again == nullptr || work.failed == nullptr || !work.failed->was_aborted()) continue;
+    const auto [before, after] = std::ranges::mismatch(
+        work.statements, again->statements, [](const RequestRecord* a, const RequestRecord* b) {
+          return request_sql(*a) == request_sql(*b);
+        });
+    const bool differs = before != work.statements.end() && after != again->statements.end();
+    return Aborted{{.first = work.first, .failed = work.failed, .again = again->first},
+                   differs ? *before : nullptr,
+                   differs ? *after : nullptr};
+  }
+  return std::nullopt;
 }
 
 std::vector<const RequestRecord*> find_unconfirmed(const Journal& journal) {

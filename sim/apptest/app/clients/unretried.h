@@ -28,6 +28,15 @@ struct Repeated {
 // In the order of the journal.
 std::vector<Repeated> find_repeated(const Journal& journal);
 
+// A transaction that abort_transaction hit, and that began again with the same statement.
+struct Aborted : Repeated {
+  // The first statement whose text or values differed between the two. Both are null if none did.
+  const RequestRecord* before = nullptr;
+  const RequestRecord* after = nullptr;
+};
+// Returns the newest.
+std::optional<Aborted> find_aborted(const Journal& journal);
+
 // The writes that committed without a response that said so, neither to them nor to a later request
 // with the same Idempotency-Key. In the order of the journal.
 std::vector<const RequestRecord*> find_unconfirmed(const Journal& journal);
