@@ -6,7 +6,7 @@ any text and white space is ignored. A block after the line <!-- not run --> is 
 after <!-- runs until Ctrl-C --> runs in the background once it has printed "Ctrl-C", and is stopped
 before the block that follows <!-- after Ctrl-C -->. A block after <!-- file NAME --> is appended to
 that file, and one after <!-- new file NAME --> replaces it. The ports 4001 to 4008 and 4101 to 4108
-are replaced by free ones.
+are replaced by free ones. The last command of a block after <!-- fails --> must exit with code 1.
 """
 import argparse
 import contextlib
@@ -44,6 +44,8 @@ def with_marks(commands: str, marks: str) -> str:
                 "kill -0 $background || { cat ~/background.log; exit 1; }; sleep 0.2; done\n")
     if "<!-- after Ctrl-C -->" in marks:
         return f"kill $background; wait $background\n{commands}"
+    if "<!-- fails -->" in marks:
+        return f"exit_code=0\n{commands.strip()} || exit_code=$?\ntest $exit_code = 1\n"
     if file := FILE_MARK.search(marks):
         return (f"mkdir -p {Path(file[2]).parent}\n"
                 f"cat {'>' if file[1] else '>>'}{file[2]} <<'END_OF_FILE'\n{commands}END_OF_FILE\n")
