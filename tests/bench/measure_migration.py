@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Measures Django's `migrate` on a large table, on one node. See docs/guide/migrations.md.
+"""Measures Django's `migrate` on a large table, on one node. See docs/testing/benchmarks.md.
 
 usage: [BIN=DIR] tests/bench/measure_migration.py [ROWS]
 

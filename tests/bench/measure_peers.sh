@@ -229,7 +229,7 @@ compare_requests() {
 }
 
 # publish NAME COMMAND: prints the table that COMMAND prints, and keeps it in --folder as NAME.md. With --update-page,
-# it also replaces the table of that name in the manual.
+# it also replaces the table of that name in the manual, without the rows on single threads.
 publish() {
   local table=$folder/$1.md printer
   exec 3> >(tee "$table")
@@ -239,8 +239,8 @@ publish() {
   stop_all
   wait "$printer"
   echo
-  [[ -z $update_page ]] ||
-    sed -i -e "/^<!-- $1 -->\$/,/^<!-- end -->\$/{//!d}" -e "/^<!-- $1 -->\$/r $table" docs/testing/benchmarks.md
+  [[ -z $update_page ]] || grep -vE "^\| The (Raft thread|writer)'s " "$table" |
+    sed -i -e "/^<!-- $1 -->\$/,/^<!-- end -->\$/{//!d}" -e "/^<!-- $1 -->\$/r /dev/stdin" docs/testing/benchmarks.md
 }
 
 row_peers() {
