@@ -57,6 +57,7 @@ lockstep_ci_test(docs.point_in_time_recovery 5 ci/docs/run_examples.py docs/oper
 lockstep_ci_test(docs.undo 5 ci/docs/run_examples.py docs/operations/undo.md)
 lockstep_ci_test(docs.tutorial 5 ci/docs/run_examples.py docs/tutorial.md)
 lockstep_ci_test(docs.tutorial_testing 5 ci/docs/run_examples.py docs/tutorial-testing.md)
+lockstep_ci_test(docs.debugging 5 ci/docs/run_examples.py docs/testing/debugging.md)
 lockstep_ci_test(releases.data 10 tests/releases/check_data.py)
 lockstep_ci_test(releases.interface 10 tests/releases/check_interface.py)
 lockstep_ci_test(releases.clients 10 tests/releases/check_clients.py)
