@@ -51,7 +51,7 @@ def on_files(files: Files, config: Any) -> Files:
     unread = sorted(DOCS.rglob("*.md"))
     while unread:
         page = unread.pop()
-        for link in filter(None, CODE_OR_LINK.findall(page.read_text())):
+        for link in CODE_OR_LINK.findall(page.read_text()):
             target = (page.parent / link).resolve()
             if not target.is_file() or files.get_file_from_path(site_path(target)):
                 continue
