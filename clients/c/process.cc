@@ -124,11 +124,12 @@ Result<Database*> find_database(const std::string& path, bool is_read_only) {
     listed += (listed.empty() ? "" : ", ") + entry.path;
   }
   if (is_read_only || paths->is_local(path)) return nullptr;
-  return fail(
-      Errc::refused,
-      path + " does not lead to a Lockstep cluster, so its data would stay on this machine. Use " +
-          listed +
-          ", or allow this file with the option --local of `lockstep run` or with LOCKSTEP_LOCAL");
+  return fail(Errc::refused, path +
+                                 " does not lead to a Lockstep cluster, so its data would stay on "
+                                 "this machine. `lockstep run` was given " +
+                                 listed +
+                                 ". Correct the path that is wrong, or allow this file with the "
+                                 "option --local or with LOCKSTEP_LOCAL");
 }
 
 bool may_write_locally(const char* path) noexcept try {

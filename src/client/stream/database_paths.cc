@@ -97,24 +97,33 @@ Result<DatabasePaths> parse_database_paths(std::string_view databases, std::stri
 
 Status prepare_directory(const std::string& path) {
   const std::string notice = path + '/' + kNoticeName;
-  if (struct stat found{}; ::stat(notice.c_str(), &found) == 0) return {};
-  if (::mkdir(path.c_str(), 0777) != 0 && errno != EEXIST) return cannot_prepare(path, errno);
+  struct stat found{};
+  const bool is_prepared = ::stat(notice.c_str(), &found) == 0;
+  if (!is_prepared && ::mkdir(path.c_str(), 0777) != 0 && errno != EEXIST)
+    return cannot_prepare(path, errno);
   const std::unique_ptr<DIR, int (*)(DIR*)> directory(::opendir(path.c_str()), ::closedir);
   if (!directory && errno == ENOTDIR)
     return fail(Errc::exists,
                 path +
                     " is a file, whose data the cluster would hide. Stop the programs that use it, "
-                    "and copy it with `sqlite3 FILE '.backup copy.db'`. "
+                    "and copy it with `sqlite3 -readonly FILE '.backup copy.db'`. "
                     "Load the copy with `lockstep -e '.restore copy.db' ADDRESS`, which replaces "
                     "the cluster's data. Then move the file away");
   if (!directory) return cannot_prepare(path, errno);
   while (const dirent* const entry = ::readdir(directory.get())) {
-    if (const std::string_view name = entry->d_name;
-        name != "." && name != ".." && name != kNoticeName)
+    const std::string name = entry->d_name;
+    if (name.starts_with('.') || name == kNoticeName) continue;
+    if (!is_prepared)
       return fail(Errc::exists, path +
                                     " is a directory with other files. Give the path of the "
                                     "database file that the program opens");
+    // `cp backup.db PATH` succeeds, and the program would go on as if it had been restored.
+    return fail(Errc::exists,
+                path + " stands for a cluster, so copying " + name +
+                    " there has restored nothing. Move that file out of the directory. To restore "
+                    "it, run `lockstep -e '.restore FILE' ADDRESS`");
   }
+  if (is_prepared) return {};
   // Processes that start together write the same bytes.
   const int file = ::open(notice.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0666);
   if (file < 0) return cannot_prepare(path, errno);

@@ -34,8 +34,8 @@ struct DatabasePaths {
 Result<DatabasePaths> parse_database_paths(std::string_view databases, std::string_view local);
 
 // Makes `path` a directory with one file that explains it, unless it already is one. Another SQLite
-// cannot open that, and copying, replacing or deleting it as a file fails. Anything else that is in
-// its place, apart from an empty directory, is refused and left alone.
+// cannot open that, and reading, writing or deleting it as a file fails. A file in its place or
+// inside it is refused and left alone. Hidden files inside it are ignored.
 Status prepare_directory(const std::string& path);
 
 std::unexpected<Error> same_cluster_error(const std::string& first, const std::string& second);
