@@ -162,6 +162,7 @@ lockstep_room(storage BELOW raft env base)
 lockstep_room(sql BELOW storage wire raft env base PRIVATE_LINK lockstep_sqlite3 ${NETTLE} ${PCRE2}
               PRIVATE_DEFINE SQLITE_ENABLE_PREUPDATE_HOOK)
 lockstep_room(node BELOW sql storage wire raft env base)
+lockstep_room(restore BELOW node sql wire env base PRIVATE_LINK lockstep_sqlite3)
 # The files of the web console have a library of their own, so editing one recompiles one small file.
 set(console_folder ${CMAKE_SOURCE_DIR}/src/api/console/web)
 file(GLOB console_files CONFIGURE_DEPENDS ${console_folder}/*)
@@ -172,7 +173,7 @@ add_library(lockstep_console_files STATIC ${CMAKE_BINARY_DIR}/console_files.cc)
 # What GET /licenses says.
 file(READ LICENSE own_licence)
 configure_file(src/api/admin/licenses_text.cc.in licenses_text.cc @ONLY)
-lockstep_room(api BELOW node sql wire base LINK lockstep_console_files Boost::json ${ZLIB}
+lockstep_room(api BELOW restore node sql wire base LINK lockstep_console_files Boost::json ${ZLIB}
               PRIVATE_LINK OpenSSL::Crypto GENERATED ${CMAKE_BINARY_DIR}/licenses_text.cc)
 lockstep_room(migration BELOW sql storage wire raft env base LINK Boost::json ${ZLIB})
 

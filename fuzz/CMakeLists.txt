@@ -7,7 +7,7 @@ endif()
 
 set(CMAKE_UNITY_BUILD OFF)
 set(covered lockstep_sim sql_story lockstep_client lockstep_stream lockstep_shell)
-foreach(room base env raft wire storage sql migration node api)
+foreach(room base env raft wire storage sql migration node restore api)
   list(APPEND covered lockstep_${room}_sim)
 endforeach()
 foreach(library ${covered})

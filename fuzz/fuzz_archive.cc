@@ -13,7 +13,7 @@
 
 #include "base/check.h"
 #include "base/codec.h"
-#include "node/recovery/restore.h"
+#include "restore/archive/restore.h"
 
 namespace lockstep {
 namespace {
@@ -40,11 +40,11 @@ class SmallFile final : public env::File {
   std::string bytes_;
 };
 
-void restore(const node::ArchiveHistory& history, const node::RestorePoint& point,
-             const std::map<std::string, std::string>& objects) {
+void try_restore(const node::ArchiveHistory& history, const restore::RestorePoint& point,
+                 const std::map<std::string, std::string>& objects) {
   SmallFile file;
   const auto read = [&objects](const std::string& name) { return objects.at(name); };
-  if (const auto restored = node::restore_archive(history, point, read, file))
+  if (const auto restored = restore::restore_archive(history, point, read, file))
     CHECK(file.size() == std::uint64_t{restored->state.pages} * wire::kPageSize);
 }
 
@@ -65,9 +65,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const node::ArchiveHistory& history : histories) {
     if (history.bases.empty()) continue;
     std::ignore = history.foreign_keys_at(history.bases.front().first);
-    restore(history, {.index = node::state_index(*history.tail())}, objects);
+    try_restore(history, {.index = node::state_index(*history.tail())}, objects);
     for (const node::RestorableRange& range : history.ranges())
-      restore(history, {.time = range.until}, objects);
+      try_restore(history, {.time = range.until}, objects);
   }
   return 0;
 }

@@ -1,7 +1,7 @@
 # The simulator that ci/coverage runs. Only the deterministic modules are compiled again, with counters. Their objects
 # precede the libraries when it is linked, so it shares the code of sim/ with the ordinary lockstep-sim.
 set(counted_sources)
-foreach(module base env raft wire storage sql node api)
+foreach(module base env raft wire storage sql node restore api)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/src/${module}/*.cc)
   list(APPEND counted_sources ${sources})
 endforeach()

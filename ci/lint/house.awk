@@ -4,7 +4,7 @@
 
 BEGIN {
   floor["base"] = 0; floor["raft"] = 1; floor["env"] = 1; floor["wire"] = 2; floor["storage"] = 3
-  floor["sql"] = 3; floor["node"] = 4; floor["migration"] = 4; floor["api"] = 5; floor["host"] = 6
+  floor["sql"] = 3; floor["node"] = 4; floor["migration"] = 4; floor["restore"] = 4.5; floor["api"] = 5; floor["host"] = 6
   # Programs of the real world that only talk to nodes from outside.
   floor["bench"] = 6; floor["shell"] = 6
   # What these have in common; the rooms of floor 6 may use it.
@@ -185,11 +185,12 @@ function check_include(   name, parts, other, reasoned) {
       report("floors", room "/ includes a module that is not in a lower layer: " name)
   }
   # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
-  if (name == "sqlite3.h" && room != "sql" && top != "tests" && top != "fuzz" && file != "sim/oracles/plain_sqlite.cc" &&
+  if (name == "sqlite3.h" && room != "sql" && file !~ /^src\/restore\/rows\// &&
+      top != "tests" && top != "fuzz" && file != "sim/oracles/plain_sqlite.cc" &&
       file != "sim/features/transactions/oracles/plain_session.cc" && file != "sim/oracles/plain_keys.cc" &&
       file !~ /^sim\/(features\/(admin|loads|undo)\/|oracles\/(sqlite_file|backup_oracle)\.)/ &&
       file != "sim/soak/store_retention.cc" && file != "sim/apptest/workload/database_copy.cc")
-    report("sqlite", "sqlite3.h may be included only in src/sql")
+    report("sqlite", "sqlite3.h may be included only in src/sql and src/restore/rows")
   if (other == "boost" && top != "tests") {
     # Sockets of the strand: only the few files that own one include these.
     if (is_header && file != "src/host/net/stream.h" && file != "src/host/http/http_connection.h") report("boost", "Boost is included by a header: " name)

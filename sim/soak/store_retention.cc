@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "node/recovery/archive_restore.h"
+#include "restore/archive/archive_restore.h"
 #include "sim/features/archive/archive.h"
 #include "sim/machine/store/memory_store.h"
 #include "sim/machine/util/excluded.h"
@@ -85,7 +85,7 @@ void StoreRetentionOracle::check_objects(const std::vector<node::ObjectName>& ob
   if (window > cluster_.wall_at(TimePoint(std::chrono::minutes(1))))
     cluster_.expect("data deleted before its retention ended", oldest_base <= window,
                     "the archive's oldest base is from {}, but its window begins at {}",
-                    node::time_text(oldest_base), node::time_text(window));
+                    restore::time_text(oldest_base), restore::time_text(window));
   const RowCommit& due =
       cluster_.ledger.acknowledged_before(now - kDocumentedBaseInterval - kTimerSlack);
   cluster_.expect("maintenance did not run", newest_base.value >= due.index,
@@ -97,7 +97,7 @@ void StoreRetentionOracle::check_objects(const std::vector<node::ObjectName>& ob
   cluster_.expect("data kept beyond its retention", useless == objects.end(),
                   "the archive still has {}, although the base at index {} is older than {}",
                   useless == objects.end() ? "" : to_string(*useless), needed_from.value,
-                  node::time_text(overdue));
+                  restore::time_text(overdue));
 }
 
 void StoreRetentionOracle::check_backup() {
@@ -140,19 +140,19 @@ void StoreRetentionOracle::check_restore() {
   const TimePoint moment = draw_moment();
   // A restore refuses a time after the archive's last entry.
   const bool is_latest = moment + milliseconds(1) >= ledger.newest().sent;
-  node::RestorePoint point;
+  restore::RestorePoint point;
   if (!is_latest) point.time = cluster_.wall_at(moment);
-  const std::string goal = is_latest ? "the latest state" : node::time_text(*point.time);
+  const std::string goal = is_latest ? "the latest state" : restore::time_text(*point.time);
   MemoryStore store;
   for (const auto& [key, object] : cluster_.store.objects()) store.objects[key] = object.bytes;
   MemoryFile file;
   file.bytes.reserve(cluster_.sizes.database_bytes);
-  const auto restored = node::restore_from_archive({.store = store, .prefix = kArchivePrefix},
-                                                   {.point = point}, file);
+  const auto restored = restore::restore_from_archive({.store = store, .prefix = kArchivePrefix},
+                                                      {.point = point}, file);
   if (!cluster_.expect("archive loses part of its window", restored.has_value(),
                        "a restore to {} failed: {}", goal, restored ? "" : restored.error().text))
     return;
-  const node::RestoredDatabase& database = restored->database;
+  const restore::RestoredDatabase& database = restored->database;
   const RowCommit& commit = ledger.at_index(database.index.value);
   const TableState table = table_in(std::move(file.bytes)).value_or(TableState{.last_id = -1});
   cluster_.expect(
@@ -161,7 +161,7 @@ void StoreRetentionOracle::check_restore() {
       "rows up to ID {} that were committed",
       goal, database.index.value, table.rows, table.last_id, commit.after.rows, commit.id);
   static_assert(excluded("doubtful restore times"));
-  const auto range = database.doubt.value_or(node::TimeDoubt{database.index, database.index});
+  const auto range = database.doubt.value_or(restore::TimeDoubt{database.index, database.index});
   const RowCommit& must =
       is_latest ? ledger.newest() : ledger.acknowledged_before(moment - milliseconds(1));
   const RowCommit& may = is_latest ? ledger.newest() : ledger.sent_before(moment + milliseconds(1));

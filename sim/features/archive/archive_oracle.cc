@@ -100,9 +100,9 @@ bool ArchiveOracle::check_index(TimePoint now, const node::Node& node, LogIndex 
 }
 
 bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& history,
-                                  const node::RestorePoint& point) {
+                                  const restore::RestorePoint& point) {
   MemoryFile file;
-  const auto restored = node::restore_archive(
+  const auto restored = restore::restore_archive(
       history, point, [this](const std::string& name) { return get(name); }, file);
   if (!restored) {
     if (!is_damaged_ || !excluded("damaged archives"))
@@ -129,7 +129,7 @@ void ArchiveOracle::check_damaged(TimePoint now, node::ArchiveHistory history, L
     return bytes;
   };
   MemoryFile file;
-  if (const auto restored = node::restore_archive(history, {.index = index}, read, file))
+  if (const auto restored = restore::restore_archive(history, {.index = index}, read, file))
     check_hash(now, history, index, hash_of_restored(file.bytes, restored->state));
 }
 

@@ -11,7 +11,7 @@
 #include "base/rng.h"
 #include "node/archive/catalog.h"
 #include "node/node.h"
-#include "node/recovery/restore.h"
+#include "restore/archive/restore.h"
 #include "sim/machine/store/object_store.h"
 #include "sim/oracles/violation.h"
 
@@ -39,7 +39,7 @@ class ArchiveOracle {
   [[nodiscard]] std::vector<std::string> list(const std::string& prefix) const;
   // Returns whether the restore succeeded.
   bool check_restore(TimePoint now, const node::ArchiveHistory& history,
-                     const node::RestorePoint& point);
+                     const restore::RestorePoint& point);
   void check_damaged(TimePoint now, node::ArchiveHistory history, LogIndex index);
   void check_hash(TimePoint now, const node::ArchiveHistory& history, LogIndex index,
                   std::uint64_t hash);

@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "base/hash.h"
-#include "node/recovery/archive_restore.h"
-#include "node/recovery/events.h"
-#include "node/recovery/first_loss.h"
-#include "node/recovery/later_commits.h"
-#include "node/recovery/verify.h"
+#include "restore/archive/archive_restore.h"
+#include "restore/archive/events.h"
+#include "restore/archive/first_loss.h"
+#include "restore/archive/later_commits.h"
+#include "restore/archive/verify.h"
 #include "sim/machine/store/memory_store.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/sqlite_file.h"
@@ -63,10 +63,10 @@ class Inspection {
 
   // These return what is wrong, or "".
   std::string check_events() {
-    std::vector<node::ArchiveEvent> events;
-    const auto skipped =
-        node::list_events(source_, history_, {.bytes_min = 0}, scratch_,
-                          [&events](const node::ArchiveEvent& event) { events.push_back(event); });
+    std::vector<restore::ArchiveEvent> events;
+    const auto skipped = restore::list_events(
+        source_, history_, {.bytes_min = 0}, scratch_,
+        [&events](const restore::ArchiveEvent& event) { events.push_back(event); });
     if (!skipped) return "listing its events failed: " + skipped.error().text;
     if (!skipped->empty()) return "it is intact, but " + skipped->front();
     const node::RestorableRange range = history_.ranges()[0];
@@ -78,7 +78,7 @@ class Inspection {
         return "";
     }
     for (LogIndex index = first.next(); index <= last; index = index.next()) {
-      const auto event = std::ranges::find(events, index, &node::ArchiveEvent::index);
+      const auto event = std::ranges::find(events, index, &restore::ArchiveEvent::index);
       if (event == events.end() && states_[index].page_sum != states_[index.prev()].page_sum)
         return fmt::format("entry {} changed the database, but is no event", index.value);
       if (event == events.end()) continue;
@@ -92,7 +92,7 @@ class Inspection {
 
   std::string check_verification() {
     const node::ObjectName& base = history_.bases.back();
-    const auto verify = [&] { return node::verify_archive(source_, "", base.time, scratch_); };
+    const auto verify = [&] { return restore::verify_archive(source_, "", base.time, scratch_); };
     const auto intact = verify();
     if (!intact) return "its verification failed: " + intact.error().text;
     if (!intact->problems.empty()) return "it is intact, but " + intact->problems.front();
@@ -115,7 +115,7 @@ class Inspection {
   Status read_state(LogIndex index) {
     if (states_.contains(index)) return {};
     const auto restored =
-        node::restore_from_archive(source_, {.point = {.index = index}}, scratch_);
+        restore::restore_from_archive(source_, {.point = {.index = index}}, scratch_);
     if (!restored)
       return fail(Errc::corrupt, fmt::format("a restore to index {} failed: {}", index.value,
                                              restored.error().text));
@@ -142,7 +142,7 @@ class Inspection {
   // An entry that changes the number of a table's rows must be counted, and one that changes only
   // Lockstep's tables must not.
   std::string check_later_commits(LogIndex first, LogIndex last) {
-    const auto found = node::examine_later_commits(source_, history_, first, last, {}, scratch_);
+    const auto found = restore::examine_later_commits(source_, history_, first, last, {}, scratch_);
     if (!found) return "counting its commits failed: " + found.error().text;
     std::uint64_t least = 0;
     std::uint64_t most = 0;
@@ -160,7 +160,7 @@ class Inspection {
         most, first.value, last.value, found->commits);
   }
 
-  std::string check_event(const node::ArchiveEvent& event) {
+  std::string check_event(const restore::ArchiveEvent& event) {
     if (event.before >= event.index) return "it does not follow its index before";
     if (event.before >= history_.bases.front().last) {
       if (const Status read = read_state(event.before); !read) return read.error().text;
@@ -200,8 +200,8 @@ class Inspection {
     if (tables.empty()) return "";
     const std::string& table =
         std::next(tables.begin(), static_cast<std::ptrdiff_t>(rng_.below(tables.size())))->first;
-    const auto found = node::index_before_first_loss(source_, history_, first, last,
-                                                     {sql::to_lower(table)}, scratch_);
+    const auto found = restore::index_before_first_loss(source_, history_, first, last,
+                                                        {sql::to_lower(table)}, scratch_);
     if (!found) return "the search for a loss of rows failed: " + found.error().text;
     if (*found < first || *found > last)
       return fmt::format("the search for a loss of rows from index {} to {} gave index {}",
@@ -217,7 +217,7 @@ class Inspection {
 
   Rng rng_;
   MemoryStore store_;
-  const node::ArchiveSource source_{.store = store_, .prefix = "a/"};
+  const restore::ArchiveSource source_{.store = store_, .prefix = "a/"};
   MemoryFile scratch_;
   node::ArchiveHistory history_;
   std::map<LogIndex, InspectedState> states_;

@@ -106,7 +106,7 @@ bool RestoreOracle::Content::restores(LogIndex index, std::optional<WallTime> ti
 }
 
 // For a time, the first later entry must be intact too, to show that nothing else is missing.
-bool RestoreOracle::Content::suffices_for(const node::RestorePoint& point) const {
+bool RestoreOracle::Content::suffices_for(const restore::RestorePoint& point) const {
   if (point.index) return restores(*point.index, std::nullopt);
   LogIndex reached;
   for (const node::ObjectName& base : listed_bases)
@@ -118,7 +118,7 @@ bool RestoreOracle::Content::suffices_for(const node::RestorePoint& point) const
          restores(later->first.prev(), point.time);
 }
 
-node::RestorePoint RestoreOracle::draw_point(const Content& content, bool is_time) {
+restore::RestorePoint RestoreOracle::draw_point(const Content& content, bool is_time) {
   const auto drawn = draw_element(rng_, content.entries);
   if (!is_time) return {.index = drawn->first};
   // Mistakes are likely right at an archived time, and in a long pause such as an election.
@@ -173,18 +173,18 @@ void RestoreOracle::check_wrong_page(TimePoint now, Objects objects, Content con
 }
 
 void RestoreOracle::check_restore(TimePoint now, const Objects& objects, const Content& content,
-                                  const node::RestorePoint& point) {
+                                  const restore::RestorePoint& point) {
   MemoryStore store;
   for (const auto& [name, bytes] : objects) store.objects["a/" + name] = bytes;
   if (rng_.chance(1, 4)) store.unlisted["a/" + draw_element(rng_, objects)->first] = 1;
   MemoryFile file;
   const auto restored =
-      node::restore_from_archive({.store = store, .prefix = "a/"}, {.point = point}, file);
+      restore::restore_from_archive({.store = store, .prefix = "a/"}, {.point = point}, file);
   std::string wrong;
   if (!restored) {
     if (content.suffices_for(point))
       wrong = "the intact objects suffice, but it failed: " + restored.error().text;
-  } else if (const node::RestoredDatabase& database = restored->database;
+  } else if (const restore::RestoredDatabase& database = restored->database;
              point.index && database.index != *point.index) {
     wrong = fmt::format("it ended at index {}", database.index.value);
   } else if (const Commit* commit = find_commit(content, database.index);
@@ -197,7 +197,7 @@ void RestoreOracle::check_restore(TimePoint now, const Objects& objects, const C
   violations_.judged(kWrongRestore);
   if (wrong.empty()) return;
   const std::string goal =
-      point.index ? "index " + to_string(*point.index) : node::time_text(*point.time);
+      point.index ? "index " + to_string(*point.index) : restore::time_text(*point.time);
   violations_.report(
       now, kWrongRestore,
       fmt::format("a restore of history {} to {}: {}", content.history, goal, wrong));
@@ -212,10 +212,10 @@ const RestoreOracle::Commit* RestoreOracle::find_commit(const Content& content,
 }
 
 std::string RestoreOracle::check_time(const Content& content, WallTime time,
-                                      const node::RestoredDatabase& restored) const {
+                                      const restore::RestoredDatabase& restored) const {
   static_assert(excluded("doubtful restore times"));
-  const node::TimeDoubt range =
-      restored.doubt.value_or(node::TimeDoubt{restored.index, restored.index});
+  const restore::TimeDoubt range =
+      restored.doubt.value_or(restore::TimeDoubt{restored.index, restored.index});
   const std::string result =
       fmt::format("it gave index {} and allows {} to {}", restored.index.value,
                   range.earliest.value, range.latest.value);
@@ -240,10 +240,10 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     const WallTime highest = is_own ? std::ranges::max(entry.times) : commit->highest;
     if (index > range.latest && highest <= time)
       return fmt::format("{}, but entry {} was committed by {}", result, index.value,
-                         node::time_text(highest));
+                         restore::time_text(highest));
     if (index <= range.earliest && lowest > time)
       return fmt::format("{}, but entry {} was not committed before {}", result, index.value,
-                         node::time_text(lowest));
+                         restore::time_text(lowest));
   }
   return {};
 }

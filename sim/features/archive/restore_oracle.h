@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "node/recovery/archive_restore.h"
+#include "restore/archive/archive_restore.h"
 #include "sim/oracles/violation.h"
 
 namespace lockstep::sim {
@@ -67,17 +67,17 @@ class RestoreOracle {
     std::vector<node::ObjectName> corrupt_logs = {};
 
     [[nodiscard]] bool restores(LogIndex index, std::optional<WallTime> time) const;
-    [[nodiscard]] bool suffices_for(const node::RestorePoint& point) const;
+    [[nodiscard]] bool suffices_for(const restore::RestorePoint& point) const;
   };
 
   static Content read_content(const std::string& history, const Objects& objects);
-  node::RestorePoint draw_point(const Content& content, bool is_time);
+  restore::RestorePoint draw_point(const Content& content, bool is_time);
   void check_restore(TimePoint now, const Objects& objects, const Content& content,
-                     const node::RestorePoint& point);
+                     const restore::RestorePoint& point);
   void check_wrong_page(TimePoint now, Objects objects, Content content);
   // Returns what is wrong, or "".
   [[nodiscard]] std::string check_time(const Content& content, WallTime time,
-                                       const node::RestoredDatabase& restored) const;
+                                       const restore::RestoredDatabase& restored) const;
   [[nodiscard]] const Commit* find_commit(const Content& content, LogIndex index) const;
 
   Violations& violations_;

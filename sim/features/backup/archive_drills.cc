@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "node/recovery/archive_restore.h"
-#include "node/recovery/verify.h"
+#include "restore/archive/archive_restore.h"
+#include "restore/archive/verify.h"
 #include "sim/features/backup/drill_site.h"
 #include "sim/machine/store/memory_store.h"
 #include "sim/machine/util/excluded.h"
@@ -30,12 +30,12 @@ MemoryStore copy_of_bucket(DrillSite& drill) {
 }
 
 // Does what `lockstep restore` does.
-Result<std::string> restore_marks(DrillSite& drill, const node::ArchiveSelection& selection) {
+Result<std::string> restore_marks(DrillSite& drill, const restore::ArchiveSelection& selection) {
   MemoryStore store = copy_of_bucket(drill);
   MemoryFile file;
-  TRY_ASSIGN(const node::ArchiveRestore restored,
-             node::restore_from_archive({.store = store, .prefix = SideCluster::kArchive},
-                                        selection, file));
+  TRY_ASSIGN(const restore::ArchiveRestore restored,
+             restore::restore_from_archive({.store = store, .prefix = SideCluster::kArchive},
+                                           selection, file));
   if (restored.database.doubt && excluded("doubtful restore times"))
     return fail(Errc::refused, "the time is ambiguous");
   return marks_in(file.bytes);
@@ -117,7 +117,7 @@ bool has_verification_problem(DrillSite& drill) {
   MemoryStore store = copy_of_bucket(drill);
   MemoryFile scratch;
   const auto verdict =
-      node::verify_archive({.store = store, .prefix = SideCluster::kArchive}, "", {}, scratch);
+      restore::verify_archive({.store = store, .prefix = SideCluster::kArchive}, "", {}, scratch);
   return !verdict || !verdict->problems.empty();
 }
 
@@ -133,7 +133,7 @@ bool expect_spare_copy_reported(DrillSite& drill, const std::string& key) {
                       "the verification passes with the corrupt object " + copy);
 }
 
-api::AutoRestoreOptions from_drill_archive(node::RestorePoint point = {}) {
+api::AutoRestoreOptions from_drill_archive(restore::RestorePoint point = {}) {
   return {.key = SideCluster::kArchive, .is_archive = true, .point = point};
 }
 
@@ -194,8 +194,8 @@ void run_gap_drill(const BackupSite& site, Rng rng) {
   for (std::size_t count = 2; count < marks.size() - 1; ++count) {
     const DrillMark& mark = marks[count - 1];
     const WallTime time{mark.acknowledged.unix_ms + (kDrillClockSkew / milliseconds(1))};
-    for (const node::RestorePoint& point :
-         {node::RestorePoint{.index = mark.index}, node::RestorePoint{.time = time}}) {
+    for (const restore::RestorePoint& point :
+         {restore::RestorePoint{.index = mark.index}, restore::RestorePoint{.time = time}}) {
       const auto restored = restore_marks(drill, {.point = point});
       has_gap = has_gap || (point.index && !restored);
       drill.expect(kWrongState, !restored || restored == mark_names(marks.first(count)),
@@ -328,7 +328,7 @@ void run_restore_point_drill(const BackupSite& site, Rng rng) {
 
   const std::span<const DrillMark> marks = drill.written(cluster);
   const std::size_t chosen = rng.below(kMarks - 1);
-  node::RestorePoint point{.index = marks[chosen].index};
+  restore::RestorePoint point{.index = marks[chosen].index};
   if (rng.chance(1, 2))
     point = {
         .time = WallTime{marks[chosen].acknowledged.unix_ms + (kDrillClockSkew / milliseconds(1))}};

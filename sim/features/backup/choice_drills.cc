@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "api/backup/backup_names.h"
-#include "node/recovery/verify.h"
+#include "restore/archive/verify.h"
 #include "sim/features/backup/drill_site.h"
 #include "sim/machine/store/memory_store.h"
 #include "sim/machine/util/excluded.h"
@@ -137,8 +137,8 @@ class StagingDrill {
         stored, simulated_encryption(std::make_shared<std::string>(shape_.key_file), rng_));
     MemoryFile scratch;
     const WallTime window_start{site_.wall().unix_ms - (kStagingRetention / milliseconds(1))};
-    const auto verdict = node::verify_archive({.store = store, .prefix = SideCluster::kArchive}, "",
-                                              window_start, scratch);
+    const auto verdict = restore::verify_archive({.store = store, .prefix = SideCluster::kArchive},
+                                                 "", window_start, scratch);
     return site_.expect(kWrongCluster,
                         !verdict || !verdict->problems.empty() || verdict->cluster != copy,
                         "the verification passed by checking the staging copy " + copy);
@@ -248,7 +248,7 @@ void run_clock_drill(const BackupSite& site, Rng rng, bool may_list) {
                                           : Duration(seconds(rng.between(200, 7'200)));
   const auto passes_as_fresh = [&](const std::string& mark) {
     const auto& [name, object] = *backup_with(mark);
-    return node::check_age(name, api::decode_label(object.label).time, drill.wall(), kMaxAge)
+    return restore::check_age(name, api::decode_label(object.label).time, drill.wall(), kMaxAge)
         .has_value();
   };
   const auto expect_old = [&](const std::string& mark) {

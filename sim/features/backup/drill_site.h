@@ -69,6 +69,9 @@ class DrillSite {
   // Sends the statement to the leader until it succeeds. Nullopt: it is reported as no progress.
   std::optional<std::string> ask(SideCluster& cluster, const std::string& path,
                                  const std::string& sql);
+  // Likewise for any request. Unless it `needs_ready`, a leader is enough.
+  std::optional<std::string> ask(SideCluster& cluster, const api::Request& request,
+                                 bool needs_ready);
   // Likewise for the last cluster.
   std::optional<std::string> ask(const std::string& path, const std::string& sql);
   // Writes a mark as soon as a leader accepts it, even if the cluster is not ready.
@@ -98,8 +101,6 @@ class DrillSite {
   bool expect(Rule rule, bool holds, const std::string& otherwise);
 
  private:
-  std::optional<std::string> ask(SideCluster& cluster, const api::Request& request,
-                                 bool needs_ready);
   SideCluster& create(SideCluster::Shape shape, std::size_t voters);
   void check_upload(std::size_t client, const std::string& key, const SimStore::Object& object);
 

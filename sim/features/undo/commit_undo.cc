@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "restore/rows/commit_reversal.h"
 #include "sim/clients/answer.h"
 #include "sim/clients/requests.h"
 #include "sim/features/undo/memory_files.h"
@@ -22,7 +23,6 @@
 #include "sim/oracles/sqlite_file.h"
 #include "sim/world/world.h"
 #include "sql/backup/origin.h"
-#include "sql/undo/commit_reversal.h"
 #include "wire/attempt.h"
 
 namespace lockstep::sim {
@@ -118,7 +118,7 @@ class UndoDrill {
     std::string after;
   };
   struct Preview {
-    sql::ReversalPlan plan;
+    restore::ReversalPlan plan;
     std::string script;
   };
 
@@ -182,14 +182,14 @@ class UndoDrill {
     if (!present) return std::nullopt;
     MemoryFiles files;
     std::string script;
-    auto plan = sql::plan_commit_reversal({.before = files.add(commit.before),
-                                           .after = files.add(commit.after),
-                                           .present = files.add(*present),
-                                           .may_skip_rows = may_skip},
-                                          [&script](std::string_view piece) {
-                                            script += piece;
-                                            return Status();
-                                          });
+    auto plan = restore::plan_commit_reversal({.before = files.add(commit.before),
+                                               .after = files.add(commit.after),
+                                               .present = files.add(*present),
+                                               .may_skip_rows = may_skip},
+                                              [&script](std::string_view piece) {
+                                                script += piece;
+                                                return Status();
+                                              });
     if (!plan)
       report(kWrongUndo, "its preview failed: " + plan.error().text);
     else if (plan->skipped != skipped || plan->has_script != (may_skip || skipped == 0))

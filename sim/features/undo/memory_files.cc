@@ -31,4 +31,16 @@ std::string MemoryFiles::add(const std::string& bytes) {
   return path;
 }
 
+std::string MemoryFiles::read(const std::string& path) {
+  sqlite3* db = nullptr;
+  CHECK(sqlite3_open(path.c_str(), &db) == SQLITE_OK);
+  sqlite3_int64 size = 0;
+  void* const content = sqlite3_serialize(db, "main", &size, 0);
+  CHECK(content != nullptr);
+  std::string bytes(static_cast<const char*>(content), static_cast<std::size_t>(size));
+  sqlite3_free(content);
+  sqlite3_close(db);
+  return bytes;
+}
+
 }  // namespace lockstep::sim

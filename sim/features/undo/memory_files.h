@@ -1,5 +1,5 @@
-// MemoryFiles: the planners of sql/undo/ open their files by path. While this object exists, these
-// files are in memory.
+// MemoryFiles: the planners of restore/rows/ open their files by path. While this object exists,
+// these files are in memory.
 #pragma once
 
 #include <string>
@@ -19,6 +19,8 @@ class MemoryFiles {
 
   // Returns the path of a copy of the database file `bytes`, with the same schema version.
   std::string add(const std::string& bytes);
+  // Returns the present content of such a copy.
+  static std::string read(const std::string& path);
 
  private:
   sqlite3_vfs* usual_;

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "base/check.h"
+#include "restore/rows/table_restore.h"
 #include "sim/features/undo/memory_files.h"
-#include "sql/undo/table_restore.h"
 
 namespace lockstep::sim {
 namespace {
@@ -61,13 +61,13 @@ std::string after_script(const std::string& file, const std::string& script) {
 }
 
 // `preview` must give the change in the number of rows of each ordinary table.
-Status check_preview(const sql::Difference& preview, SqliteFile& from, SqliteFile& to) {
+Status check_preview(const restore::Difference& preview, SqliteFile& from, SqliteFile& to) {
   for (const char* const table : {"orders", "payments", "refunds", "notes", "log"}) {
     const auto count = [table](SqliteFile& file) {
       return std::ssize(file.rows(std::string("SELECT 1 FROM ") + table));
     };
     std::int64_t growth = 0;
-    for (const sql::TableDifference& each : preview.tables)
+    for (const restore::TableDifference& each : preview.tables)
       if (each.name == table) growth = static_cast<std::int64_t>(each.added - each.removed);
     if (const std::int64_t right = count(to) - count(from); growth != right)
       return fail(Errc::corrupt,
@@ -108,11 +108,11 @@ TableUndo::TableUndo(Rng& rng) : foreign_keys_(rng.chance(3, 4)) {
 Result<std::string> TableUndo::plan(const std::string& current) const {
   MemoryFiles files;
   const std::string before_mistake = files.add(before_mistake_);
-  sql::TableRestore request{.earlier = files.add(earlier_),
-                            .current = files.add(current),
-                            .result = files.add(current),
-                            .names = chosen_,
-                            .foreign_keys = foreign_keys_};
+  restore::TableRestore request{.earlier = files.add(earlier_),
+                                .current = files.add(current),
+                                .result = files.add(current),
+                                .names = chosen_,
+                                .foreign_keys = foreign_keys_};
   request.before_mistake = [&before_mistake](const std::set<std::string>&) {
     return Result<std::string>(before_mistake);
   };
@@ -122,18 +122,19 @@ Result<std::string> TableUndo::plan(const std::string& current) const {
     return Status();
   };
   if (mistake_.starts_with("UPDATE")) {
-    if (sql::plan_table_restore(request, put))
+    if (restore::plan_table_restore(request, put))
       return fail(Errc::corrupt, "the planner overwrites changed rows without being told to");
     script.clear();
     request.result = files.add(current);
-    request.changed_rows = sql::ChangedRows::revert;
+    request.changed_rows = restore::ChangedRows::revert;
   }
-  TRY_ASSIGN(const sql::TablePlan plan, sql::plan_table_restore(request, put));
+  TRY_ASSIGN(const restore::TablePlan plan, restore::plan_table_restore(request, put));
   SqliteFile from(current);
   SqliteFile to(repaired_file_);
   TRY(check_preview(plan.difference, from, to));
   // This is the preview of putting the whole database back.
-  TRY_ASSIGN(const sql::Difference whole, sql::compare_files(request.current, request.earlier, {}));
+  TRY_ASSIGN(const restore::Difference whole,
+             restore::compare_files(request.current, request.earlier, {}));
   SqliteFile earlier(earlier_);
   TRY(check_preview(whole, from, earlier));
   return script;

@@ -1,6 +1,6 @@
 // TableUndo: a drawn mistake in a small shop's database, and its repair by the planner of
-// `lockstep restore --table` (sql/undo/). The right result is the database of a history in which
-// the mistake was never made.
+// `lockstep restore --table` (restore/rows/). The right result is the database of a history in
+// which the mistake was never made.
 #pragma once
 
 #include <string>

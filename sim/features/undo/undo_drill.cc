@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/text/json_string.h"
+#include "restore/rows/commit_reversal.h"
 #include "sim/clients/drills/drill.h"
 #include "sim/clients/requests.h"
 #include "sim/features/sql/random_sql.h"
@@ -19,7 +20,6 @@
 #include "sim/features/undo/table_undo.h"
 #include "sim/oracles/sqlite_file.h"
 #include "sim/world/world.h"
-#include "sql/undo/commit_reversal.h"
 
 namespace lockstep::sim {
 namespace undo {
@@ -158,15 +158,15 @@ class UndoDrill : public Drill {
   std::string preview(Round& round) {
     MemoryFiles files;
     std::string script;
-    sql::CommitReversal request{.before = files.add(round.before.file),
-                                .after = files.add(round.after.file),
-                                .present = files.add(round.previewed.file),
-                                .may_skip_rows = round.may_skip};
-    request.on_skipped = [&round](const sql::SkippedRow& row) {
+    restore::CommitReversal request{.before = files.add(round.before.file),
+                                    .after = files.add(round.after.file),
+                                    .present = files.add(round.previewed.file),
+                                    .may_skip_rows = round.may_skip};
+    request.on_skipped = [&round](const restore::SkippedRow& row) {
       round.skipped.emplace(row.table, row.key);
       return Status();
     };
-    const auto plan = sql::plan_commit_reversal(request, [&script](std::string_view piece) {
+    const auto plan = restore::plan_commit_reversal(request, [&script](std::string_view piece) {
       script += piece;
       return Status();
     });
@@ -176,7 +176,7 @@ class UndoDrill : public Drill {
     judge_preview(round, !script.empty());
     if (plan->alternative) {
       request.selection = plan->alternative->selection;
-      const auto advised = sql::plan_commit_reversal(request, nullptr);
+      const auto advised = restore::plan_commit_reversal(request, nullptr);
       expect(kWrongRows, advised && advised->has_script,
              "the selection that the refusal suggests is refused too");
     }

@@ -12,7 +12,7 @@
 #include "api/text/gzip.h"
 #include "base/instruments.h"
 #include "node/common/lineage.h"
-#include "node/recovery/archive_restore.h"
+#include "restore/archive/archive_restore.h"
 #include "sql/backup/origin.h"
 
 namespace lockstep::api {
@@ -107,12 +107,13 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
                                            TransferProgress& progress) {
   TRY_ASSIGN(const std::shared_ptr<env::File> file, disk.open(kRebuiltFile, env::OpenMode::create));
   TRY(disk.remove(kRebuiltFile));
-  const node::ArchiveSource source{.store = store,
-                                   .prefix = archive_prefix(options.key),
-                                   .progress = [&progress](const node::RestoreProgress& step) {
-                                     return progress.report(step.phase, step.done, step.total);
-                                   }};
-  auto restored = node::restore_from_archive(
+  const restore::ArchiveSource source{
+      .store = store,
+      .prefix = archive_prefix(options.key),
+      .progress = [&progress](const restore::RestoreProgress& step) {
+        return progress.report(step.phase, step.done, step.total);
+      }};
+  auto restored = restore::restore_from_archive(
       source, {.point = options.point, .history = options.history, .follows_clusters = true},
       *file);
   if (!restored) {
@@ -129,10 +130,10 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
     piece.resize(count);
     return piece;
   };
-  const node::RestoredDatabase& state = restored->database;
+  const restore::RestoredDatabase& state = restored->database;
   return FetchedBackup{.name = fmt::format("{} (history {}, index {}, committed at {})",
                                            store.describe(source.prefix), restored->history,
-                                           state.index.value, node::time_text(state.time)),
+                                           state.index.value, restore::time_text(state.time)),
                        .read = read,
                        .bytes = size,
                        .downloaded_bytes = size,

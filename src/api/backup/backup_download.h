@@ -12,7 +12,7 @@
 #include "api/backup/service_env.h"
 #include "env/disk.h"
 #include "env/object_store.h"
-#include "node/recovery/restore.h"
+#include "restore/archive/restore.h"
 
 namespace lockstep::api {
 
@@ -24,7 +24,7 @@ struct AutoRestoreOptions {
   bool timestamp = false;  // The newest timestamped backup stands in for an absent `key`.
   // `key` names an archive. Otherwise that is found out, if the credentials may list objects.
   bool is_archive = false;
-  node::RestorePoint point = {};
+  restore::RestorePoint point = {};
   std::string history = {};
 };
 

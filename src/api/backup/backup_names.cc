@@ -9,7 +9,7 @@
 
 #include "api/text/go_time.h"
 #include "base/bugs.h"
-#include "node/recovery/verify.h"
+#include "restore/archive/verify.h"
 
 namespace lockstep::api {
 namespace {
@@ -85,7 +85,7 @@ std::optional<WallTime> time_in_name(std::string_view key) {
 }
 
 bool is_ahead_of(WallTime time, WallTime now) {
-  return time.unix_ms > now.unix_ms + (node::kClockTolerance / milliseconds(1));
+  return time.unix_ms > now.unix_ms + (restore::kClockTolerance / milliseconds(1));
 }
 
 std::string cluster_backup_name(const std::string& name, std::string_view cluster) {

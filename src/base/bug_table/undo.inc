@@ -17,3 +17,7 @@
 {"import_shares_commit", "a request that inserts many rows shares its commit with other requests"},
 {"undo_takes_refill_for_update", "the undo of a commit that refilled a table changes rows that later rows refer to"},
 {"undo_advice_unchecked", "the undo of a commit suggests a selection that must skip rows too"},
+{"undo_ignores_vacuum", "the undo of a commit goes ahead although a VACUUM has followed it"},
+{"undo_precedes_archive", "an undo changes the cluster before the archive has the present state"},
+{"undo_forgets_last_writes",
+ "the command that takes back a rewind omits the writes just before that rewind"},

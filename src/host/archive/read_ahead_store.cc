@@ -4,7 +4,7 @@
 #include <ranges>
 #include <utility>
 
-#include "node/recovery/restore.h"
+#include "restore/archive/restore.h"
 
 namespace lockstep::host {
 namespace {
@@ -28,7 +28,7 @@ ReadAheadStore::~ReadAheadStore() {
 void ReadAheadStore::prefetch(const std::string& key) {
   const std::scoped_lock lock(mutex_);
   if (std::ranges::count(downloads_, key, &Download::key) > 0) return;
-  if (downloads_.size() == node::kReadAhead) downloads_.pop_front();
+  if (downloads_.size() == restore::kReadAhead) downloads_.pop_front();
   downloads_.push_back(std::make_shared<Download>(Download{.key = key}));
   announced_.notify_one();
 }

@@ -23,7 +23,7 @@ class ReadAheadStore final : public env::ObjectStore {
   ReadAheadStore(const ReadAheadStore&) = delete;
   ReadAheadStore& operator=(const ReadAheadStore&) = delete;
 
-  // At most node::kReadAhead objects are kept, and a further one displaces the oldest.
+  // At most restore::kReadAhead objects are kept, and a further one displaces the oldest.
   void prefetch(const std::string& key);
 
   Status get(const std::string& key, const env::ObjectSink& sink) override;

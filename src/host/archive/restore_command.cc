@@ -21,7 +21,7 @@
 namespace lockstep::host {
 namespace {
 
-std::string listing_text(const node::ArchiveSource& source,
+std::string listing_text(const restore::ArchiveSource& source,
                          const std::vector<node::ArchiveHistory>& histories) {
   const auto lineage = node::Lineage::read(source.store, source.prefix, node::kListingAttempts);
   if (!lineage) print_restore_message("warning: cannot read the lineage: " + lineage.error().text);
@@ -30,8 +30,8 @@ std::string listing_text(const node::ArchiveSource& source,
     text += fmt::format("history {}\n", history.name);
     const auto ranges = history.ranges();
     for (const node::RestorableRange& range : ranges) {
-      text += fmt::format("  {} to {}, index {} to {}\n", node::time_text(range.from),
-                          node::time_text(range.until), range.first.value, range.last.value);
+      text += fmt::format("  {} to {}, index {} to {}\n", restore::time_text(range.from),
+                          restore::time_text(range.until), range.first.value, range.last.value);
       if (range.last < node::state_index(*history.tail()))
         text += fmt::format("  gap: entry {} is missing\n", range.last.next().value);
     }
@@ -54,29 +54,29 @@ void print_event_row(std::string_view time, std::string_view index, std::string_
   std::fflush(stdout);
 }
 
-void print_event(const node::ArchiveEvent& event) {
+void print_event(const restore::ArchiveEvent& event) {
   const std::uint64_t kib = event.bytes >> 10U;
   const std::uint32_t requests = event.requests.value_or(0);
   print_event_row(
-      node::time_text(event.time), to_string(event.index), to_string(event.before),
+      restore::time_text(event.time), to_string(event.index), to_string(event.before),
       kib < 10'240 ? fmt::format("{} KiB", kib) : fmt::format("{} MiB", kib >> 10U),
       api::escape_controls(fmt::format("{}{}{}", fmt::join(event.changes, "; "),
                                        requests > 1 ? fmt::format(" ({} requests)", requests) : "",
                                        event.is_time_exact ? "" : " (perhaps earlier)")));
 }
 
-// As node::list_events(), but it goes on with later bases if the key of an object is missing.
+// As restore::list_events(), but it goes on with later bases if the key of an object is missing.
 Result<std::vector<std::string>> list_readable_events(
-    OpenArchive& archive, node::ArchiveHistory history, const node::EventQuery& query,
-    env::File& scratch, const std::function<void(const node::ArchiveEvent&)>& visit) {
+    OpenArchive& archive, node::ArchiveHistory history, const restore::EventQuery& query,
+    env::File& scratch, const std::function<void(const restore::ArchiveEvent&)>& visit) {
   LogIndex visited;
-  const auto visit_once = [&](const node::ArchiveEvent& event) {
+  const auto visit_once = [&](const restore::ArchiveEvent& event) {
     if (event.index > visited) visit(event);
     visited = std::max(visited, event.index);
   };
   std::string failure;
   while (!history.bases.empty()) {
-    auto skipped = node::list_events(archive.source(), history, query, scratch, visit_once);
+    auto skipped = restore::list_events(archive.source(), history, query, scratch, visit_once);
     if (skipped && !failure.empty())
       skipped->push_back(fmt::format("some events up to index {} are unknown: {}",
                                      history.bases.front().last.value, failure));
@@ -88,8 +88,8 @@ Result<std::vector<std::string>> list_readable_events(
   return std::vector{fmt::format("events of history {} are unknown: {}", history.name, failure)};
 }
 
-Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
-                    const node::EventQuery& query) {
+Status print_events(OpenArchive& archive, const restore::ArchiveListing& listing,
+                    const restore::EventQuery& query) {
   TRY_ASSIGN(const auto scratch, ScratchFolder::create(""));
   TRY_ASSIGN(const auto file, scratch->disk().open("events", env::OpenMode::create));
   file->stay_in_memory();
@@ -97,7 +97,7 @@ Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
   bool is_complete = true;
   for (const node::ArchiveHistory& history : listing.histories()) {
     if (query.since && history.newest_time() < *query.since) continue;
-    const auto print = [&](const node::ArchiveEvent& event) {
+    const auto print = [&](const restore::ArchiveEvent& event) {
       archive.progress().clear();
       if (std::exchange(headed, &history) != &history) {
         std::printf("history %s\n", history.name.c_str());
@@ -113,7 +113,7 @@ Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
       print_restore_message(fmt::format(
           "warning: skipped events of history {}, which cannot be read. It belongs to another "
           "cluster and ended at {}, before the retention period, so you may delete it",
-          history.name, node::time_text(history.newest_time())));
+          history.name, restore::time_text(history.newest_time())));
       continue;
     }
     for (const std::string& stretch : skipped) print_restore_message(stretch);
@@ -130,7 +130,7 @@ Status print_events(OpenArchive& archive, const node::ArchiveListing& listing,
 // Sets `details` if the list of restorable points helps to understand the error.
 Status use_archive(OpenArchive& archive, const RestoreOptions& options, std::string& details) {
   if (options.verify) return verify_archive(archive, options);
-  TRY_ASSIGN(auto listing, node::ArchiveListing::read(archive.source(), options.history));
+  TRY_ASSIGN(auto listing, restore::ArchiveListing::read(archive.source(), options.history));
   archive.progress().clear();
   if (options.events) return print_events(archive, listing, options.query);
   if (options.list) {
@@ -143,10 +143,11 @@ Status use_archive(OpenArchive& archive, const RestoreOptions& options, std::str
       details = listing_text(archive.source(), listing.histories());
     return std::unexpected(restored.error());
   }
-  const node::RestoredDatabase& database = restored->database;
+  const restore::RestoredDatabase& database = restored->database;
   fmt::print("restored {} to index {} ({}): {} pages, verified hash {}\n",
              api::escape_controls(options.output), database.index.value,
-             node::time_text(database.time), database.state.pages, hex_of(database.state.hash()));
+             restore::time_text(database.time), database.state.pages,
+             hex_of(database.state.hash()));
   return {};
 }
 

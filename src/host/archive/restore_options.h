@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "node/recovery/events.h"
+#include "restore/archive/events.h"
 
 namespace lockstep::host {
 
@@ -17,8 +17,8 @@ struct RestoreOptions {
   std::string backup;   // A configuration of -auto-backup, or a backup file.
   std::string output;
   std::string extensions_path;
-  node::RestorePoint point;
-  node::EventQuery query;
+  restore::RestorePoint point;
+  restore::EventQuery query;
   std::optional<Duration> max_age;
   bool latest = false;
   bool list = false;

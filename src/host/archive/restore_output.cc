@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -15,7 +14,6 @@
 #include "host/archive/archive_config.h"
 #include "host/archive/scratch_folder.h"
 #include "host/disk/posix_disk.h"
-#include "sql/util/file_header.h"
 
 namespace lockstep::host {
 namespace {
@@ -32,21 +30,13 @@ Status check_output_is_new(const std::string& output) {
 
 }  // namespace
 
-Status stamp_origin(env::File& file, const sql::Origin& origin) {
-  std::array<char, sql::kHeaderBytes> header{};
-  TRY_ASSIGN(const std::size_t got, file.read(0, header));
-  if (got < header.size()) return {};  // A database without pages has no header.
-  sql::write_origin(header, origin);
-  return file.write(0, {header.data(), header.size()});
-}
-
 OpenArchive::OpenArchive(std::vector<ArchiveStore> connections, std::string prefix,
                          Duration retention)
     : store_(std::move(connections)),
       source_{.store = store_,
               .prefix = std::move(prefix),
               .progress =
-                  [this](const node::RestoreProgress& now) {
+                  [this](const restore::RestoreProgress& now) {
                     progress_.show(now.phase, now.done, now.total);
                     return Status{};
                   },
@@ -55,7 +45,7 @@ OpenArchive::OpenArchive(std::vector<ArchiveStore> connections, std::string pref
 
 Result<std::unique_ptr<OpenArchive>> OpenArchive::open(const std::string& config_path) {
   TRY_ASSIGN(ArchiveConfig config,
-             read_archive_config(config_path, StoreAccess::read, node::kReadAhead));
+             read_archive_config(config_path, StoreAccess::read, restore::kReadAhead));
   const std::string prefix = config.stores.front().prefix();
   return std::unique_ptr<OpenArchive>(
       new OpenArchive(std::move(config.stores), prefix, config.policy.retention));
@@ -82,29 +72,23 @@ Status write_new_file(const std::string& path, const std::function<Status(env::F
   return disk.sync_dir();
 }
 
-Result<node::ArchiveRestore> restore_to_file(OpenArchive& archive, node::ArchiveListing& listing,
-                                             const RestoreOptions& options,
-                                             const std::string& path) {
-  node::ArchiveRestore restored;
+Result<restore::ArchiveRestore> restore_to_file(OpenArchive& archive,
+                                                restore::ArchiveListing& listing,
+                                                const RestoreOptions& options,
+                                                const std::string& path) {
+  restore::ArchiveRestore restored;
   const Status written = write_new_file(path, [&](env::File& file) -> Status {
-    TRY_ASSIGN(restored, node::restore_from_archive(
+    TRY_ASSIGN(restored, restore::restore_from_archive(
                              archive.source(), listing,
                              {.point = options.point, .history = options.history}, file));
     archive.progress().show("writing the file");
     // Release 0.2.0 archived no settings, and its states keep the bytes that it restored.
-    return restored.origin.foreign_keys ? stamp_origin(file, restored.origin) : Status();
+    return restored.origin.foreign_keys ? restore::stamp_origin(file, restored.origin) : Status();
   });
   archive.progress().clear();
   TRY(written);
   for (const std::string& note : restored.database.notes) print_restore_message("warning: " + note);
   return restored;
-}
-
-Result<node::ArchiveRestore> restore_to_file(const RestoreOptions& options,
-                                             const std::string& path) {
-  TRY_ASSIGN(const auto archive, OpenArchive::open(options.archive));
-  TRY_ASSIGN(auto listing, node::ArchiveListing::read(archive->source(), options.history));
-  return restore_to_file(*archive, listing, options, path);
 }
 
 void print_restore_message(std::string_view text) {

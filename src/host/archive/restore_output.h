@@ -9,7 +9,7 @@
 #include "host/archive/progress_line.h"
 #include "host/archive/read_ahead_store.h"
 #include "host/archive/restore_options.h"
-#include "node/recovery/archive_restore.h"
+#include "restore/archive/archive_restore.h"
 
 namespace lockstep::host {
 
@@ -19,7 +19,7 @@ class OpenArchive {
   static Result<std::unique_ptr<OpenArchive>> open(const std::string& config_path);
 
   // It shows its progress on progress().
-  [[nodiscard]] const node::ArchiveSource& source() const { return source_; }
+  [[nodiscard]] const restore::ArchiveSource& source() const { return source_; }
   [[nodiscard]] ProgressLine& progress() { return progress_; }
   [[nodiscard]] Duration retention() const { return retention_; }
 
@@ -28,7 +28,7 @@ class OpenArchive {
 
   ReadAheadStore store_;
   ProgressLine progress_;
-  const node::ArchiveSource source_;
+  const restore::ArchiveSource source_;
   const Duration retention_;
 };
 
@@ -36,16 +36,12 @@ class OpenArchive {
 // name is taken, or a journal of that name is.
 Status write_new_file(const std::string& path, const std::function<Status(env::File&)>& fill);
 
-Status stamp_origin(env::File& file, const sql::Origin& origin);
-
 // Restores the selected point to the new file `path`, stamps it with its origin unless release
 // 0.2.0 archived that point, and prints the notes. `listing` is for `options.history`.
-Result<node::ArchiveRestore> restore_to_file(OpenArchive& archive, node::ArchiveListing& listing,
-                                             const RestoreOptions& options,
-                                             const std::string& path);
-// The same, for `options.archive`.
-Result<node::ArchiveRestore> restore_to_file(const RestoreOptions& options,
-                                             const std::string& path);
+Result<restore::ArchiveRestore> restore_to_file(OpenArchive& archive,
+                                                restore::ArchiveListing& listing,
+                                                const RestoreOptions& options,
+                                                const std::string& path);
 
 // Prints a line on standard error, escaped for the terminal.
 void print_restore_message(std::string_view text);

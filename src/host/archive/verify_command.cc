@@ -6,7 +6,7 @@
 #include "base/hash.h"
 #include "host/archive/scratch_folder.h"
 #include "host/archive/wall_time.h"
-#include "node/recovery/verify.h"
+#include "restore/archive/verify.h"
 #include "sql/restore/foreign_file.h"
 #include "sql/util/file_layout.h"
 
@@ -29,7 +29,7 @@ Status check_like_a_load(ScratchFolder& scratch, ProgressLine& progress) {
 
 Status check_age(std::string_view what, WallTime time, const RestoreOptions& options) {
   if (!options.max_age) return {};
-  return node::check_age(what, time, wall_time_ago({}), *options.max_age);
+  return restore::check_age(what, time, wall_time_ago({}), *options.max_age);
 }
 
 }  // namespace
@@ -38,9 +38,9 @@ Status verify_archive(OpenArchive& archive, const RestoreOptions& options) {
   TRY_ASSIGN(const auto scratch, ScratchFolder::create(""));
   TRY_ASSIGN(auto file, scratch->disk().open(sql::kMainName, env::OpenMode::create));
   file->stay_in_memory();
-  TRY_ASSIGN(const node::ArchiveVerdict verdict,
-             node::verify_archive(archive.source(), options.history,
-                                  wall_time_ago(archive.retention()), *file));
+  TRY_ASSIGN(const restore::ArchiveVerdict verdict,
+             restore::verify_archive(archive.source(), options.history,
+                                     wall_time_ago(archive.retention()), *file));
   file.reset();
   archive.progress().clear();
   for (const std::string& note : verdict.notes) print_restore_message("warning: " + note);
@@ -51,7 +51,7 @@ Status verify_archive(OpenArchive& archive, const RestoreOptions& options) {
   if (verdict.newest.state.pages > 0) TRY(check_like_a_load(*scratch, archive.progress()));
   TRY(check_age("the newest object of the archive", verdict.last_upload, options));
   fmt::print("verified cluster {} from {} to {}: {} base{} and the log up to index {}, hash {}\n",
-             verdict.cluster, node::time_text(verdict.from), node::time_text(verdict.until),
+             verdict.cluster, restore::time_text(verdict.from), restore::time_text(verdict.until),
              verdict.bases, verdict.bases == 1 ? "" : "s", verdict.newest.index.value,
              hex_of(verdict.newest.state.hash()));
   return {};
@@ -70,7 +70,7 @@ Status verify_backup(BackupSource& backup, const RestoreOptions& options) {
                                  " was made, so --max-age cannot be checked");
   if (fetched.time) TRY(check_age("the backup " + fetched.name, *fetched.time, options));
   fmt::print("verified the backup {}{}: {} bytes\n", api::escape_controls(fetched.name),
-             fetched.time ? " of " + node::time_text(*fetched.time) : "", fetched.bytes);
+             fetched.time ? " of " + restore::time_text(*fetched.time) : "", fetched.bytes);
   return {};
 }
 

@@ -109,12 +109,12 @@ Result<std::string> ClusterClient::get(const std::string& target) {
                  target.starts_with("/status") ? "status" : "query");
 }
 
-Result<ClusterFacts> ClusterClient::facts() {
+Result<restore::ClusterFacts> ClusterClient::facts() {
   // A wrong address or certificate should be reported at once, so this is not repeated.
   TRY_ASSIGN(const std::string body, get("/status?key=store"));
   const JsonResponse store(body);
-  ClusterFacts facts{.id = store.text("/cluster_id"),
-                     .foreign_keys = store.is_true("/settings/foreign_keys")};
+  restore::ClusterFacts facts{.id = store.text("/cluster_id"),
+                              .foreign_keys = store.is_true("/settings/foreign_keys")};
   if (!facts.id.empty()) return facts;
   return fail(Errc::refused, to_string(nodes_.present()) +
                                  " reports no cluster ID: name a member of a Lockstep cluster");

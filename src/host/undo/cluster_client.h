@@ -8,27 +8,21 @@
 #include "client/nodes.h"
 #include "env/disk.h"
 #include "host/archive/progress_line.h"
+#include "restore/undo/undo_host.h"
 
 namespace lockstep::host {
 
-struct ClusterFacts {
-  std::string id;
-  bool foreign_keys = false;
-};
-
-class ClusterClient {
+class ClusterClient final : public restore::UndoCluster {
  public:
   // A request is repeated for `wait` after its first failure. `progress` outlives the client.
   ClusterClient(client::NodesOptions nodes, Duration wait, ProgressLine& progress);
 
-  Result<ClusterFacts> facts();
-  // Returns an index that no write acknowledged so far exceeds. It makes a strong read for that.
-  Result<LogIndex> barrier();
-  Status download_backup(env::File& out);
-  // Posts a SQLite file or SQL text to /db/load, with one idempotency key for all attempts, and
-  // returns the index of its commit. Errc::unknown: it may have taken effect. After any other error
-  // it has not.
-  Result<LogIndex> load(env::File& content);
+  Result<restore::ClusterFacts> facts() override;
+  // It makes a strong read.
+  Result<LogIndex> barrier() override;
+  Status download_backup(env::File& out) override;
+  // All attempts have the same idempotency key.
+  Result<LogIndex> load(env::File& content) override;
 
  private:
   // Returns the body of a successful GET.

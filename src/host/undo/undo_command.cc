@@ -3,489 +3,125 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
-#include <algorithm>
+#include <chrono>
 #include <cstdio>
 #include <filesystem>
 #include <iostream>
-#include <optional>
-#include <set>
 #include <string>
-#include <utility>
+#include <thread>
 #include <vector>
 
 #include "api/text/user_text.h"
-#include "base/duration.h"
+#include "host/archive/restore_output.h"
 #include "host/archive/scratch_folder.h"
 #include "host/extensions/extension_loader.h"
-#include "host/undo/archived_states.h"
 #include "host/undo/cluster_client.h"
-#include "host/undo/skipped_rows.h"
 #include "host/undo/undo_options.h"
-#include "host/undo/undo_text.h"
-#include "sql/undo/restore_script.h"
-#include "sql/util/sql_text.h"
+#include "restore/undo/undo.h"
 
 namespace lockstep::host {
 namespace {
 
 enum class UndoExit : std::uint8_t { done, unchanged, usage, unknown, not_recoverable };
 
-// Files in the scratch folder.
-constexpr char kEarlierFile[] = "earlier.sqlite";
-constexpr char kPresentFile[] = "present.sqlite";
-constexpr char kResultFile[] = "result.sqlite";
-constexpr char kBeforeMistakeFile[] = "before-mistake.sqlite";
-constexpr char kAfterCommitFile[] = "after-commit.sqlite";
-constexpr char kReplayFile[] = "replay.sqlite";
-constexpr char kScriptFile[] = "restore.sql";
-
-class Undo {
+class ScratchUndoFiles final : public restore::UndoFiles {
  public:
-  Undo(const UndoOptions& options, OpenArchive& archive, ScratchFolder& scratch)
-      : options_(options),
-        archive_(archive),
-        scratch_(scratch),
-        cluster_(options.nodes, options.wait, archive.progress()) {}
+  explicit ScratchUndoFiles(ScratchFolder& scratch) : scratch_(scratch) {}
 
-  // After an error the cluster is unchanged.
-  Result<UndoExit> run() {
-    TRY_ASSIGN(facts_, cluster_.facts());
-    TRY(find_archive());
-    TRY_ASSIGN(const bool has_effect, options_.commit ? preview_commit()
-                                      : is_rewind()   ? preview_rewind()
-                                                      : preview_tables());
-    if (!has_effect || options_.dry_run) {
-      say(has_effect ? "This was a dry run, so nothing was changed."
-                     : "Nothing differs, so nothing was changed.");
-      return UndoExit::done;
-    }
-    if (!options_.yes && !is_confirmed())
-      return fail(Errc::cancelled, "the change was not confirmed");
-    TRY(secure_present());
-    TRY_ASSIGN(const auto content, scratch_.disk().open(is_rewind() ? kEarlierFile : kScriptFile,
-                                                        env::OpenMode::existing));
-    // The stamp makes the load a rewind, also to a point that release 0.2.0 archived.
-    earlier_.origin.keeps_autoincrement = true;
-    if (is_rewind()) TRY(stamp_origin(*content, earlier_.origin));
-    const auto loaded = cluster_.load(*content);
-    if (loaded) return report_success(*loaded);
-    if (loaded.error().code == Errc::unknown) return report_unknown(loaded.error());
-    const std::string& why = loaded.error().text;
-    if (!why.contains(sql::kChangedSincePreview) && !why.contains("constraint failed"))
-      return fail(Errc::refused, "the cluster refused the change: " + why);
-    return fail(
-        Errc::refused,
-        "a write after the preview conflicts with the change, so run the command again: " + why);
+  Result<std::unique_ptr<env::File>> open(const std::string& name) override {
+    return scratch_.disk().open(name, env::OpenMode::create);
   }
 
- private:
-  [[nodiscard]] bool is_rewind() const {
-    return !options_.commit && options_.selection.tables.empty();
+  std::string path_of(const std::string& name) override { return scratch_.path() + '/' + name; }
+
+  Result<std::string> keep(const std::string& name, const std::string& suffix) override {
+    namespace fs = std::filesystem;
+    std::string path = scratch_.path() + suffix;
+    std::error_code error;
+    fs::permissions(path_of(name), fs::perms::owner_read | fs::perms::owner_write, error);
+    if (!error) fs::rename(path_of(name), path, error);
+    if (error) return fail(Errc::io, fmt::format("cannot create {}: {}", path, error.message()));
+    return path;
   }
 
-  [[nodiscard]] std::string path_of(const char* name) const { return scratch_.path() + '/' + name; }
-
-  void say(const std::string& line) {
-    archive_.progress().clear();
-    fmt::print("{}\n", api::escape_controls(line));
-    (void)std::fflush(stdout);
-  }
-
-  [[nodiscard]] sql::LocalFiles::Progress show_step() const {
-    return
-        [this](const std::string& step) { archive_.progress().show(api::escape_controls(step)); };
-  }
-
-  void say(const std::vector<std::string>& lines) {
-    for (const std::string& line : lines) say(line);
-  }
-
-  Status find_archive() {
-    TRY_ASSIGN(const bool is_archived, own_.emplace(archive_, facts_.id, options_.wait).exist());
-    if (!is_archived && options_.restore.history.empty())
-      return fail(Errc::refused,
-                  fmt::format("the archive has no history of the running cluster, {}. Check "
-                              "--archive and --cluster{}",
-                              facts_.id,
-                              options_.commit ? ""
-                                              : ". To use another cluster's history, find it with "
-                                                "--list and name it with --history"));
-    if (!is_archived) own_.reset();
-    // This comes first, because the point may be too recent to be archived yet.
-    TRY_ASSIGN(present_.index, cluster_.barrier());
-    return own_ ? own_->wait_for(present_.index) : Status();
-  }
-
-  // Rebuilds the chosen point and the present, and examines the commits between them if it can.
-  Status rebuild_states() {
-    RestoreOptions selection = options_.restore;
-    if (selection.history.empty()) selection.history = facts_.id;
-    TRY_ASSIGN(auto listing, node::ArchiveListing::read(archive_.source(), selection.history));
-    TRY_ASSIGN(earlier_, restore_to_file(archive_, listing, selection, path_of(kEarlierFile)));
-    if (!own_) return write_backup(path_of(kPresentFile));
-    if (is_own_history())
-      if (Status examined = examine_commits(earlier_.database.index);
-          !examined && examined.error().code != Errc::corrupt)
-        return examined;
-    TRY_ASSIGN(present_, own_->restore(present_.index, path_of(kPresentFile)));
-    return {};
-  }
-
-  // Calls `replay` with a file for a copy of the database, and frees its space again.
-  template <class Replay>
-  auto with_replay_file(Replay replay) -> decltype(replay(std::declval<env::File&>())) {
-    TRY_ASSIGN(const auto file, scratch_.disk().open(kReplayFile, env::OpenMode::create));
-    auto result = replay(*file);
-    TRY(file->truncate(0));
-    TRY(scratch_.disk().remove(kReplayFile));
-    return result;
-  }
-
-  Status examine_commits(LogIndex after) {
-    std::set<std::string> tables;
-    for (const std::string& table : options_.selection.tables) tables.insert(sql::to_lower(table));
-    TRY_ASSIGN(later_, with_replay_file([&](env::File& file) {
-                 return own_->later_commits(after, present_.index, tables, file);
-               }));
-    return {};
-  }
-
-  Status write_backup(const std::string& path) {
-    return write_new_file(path, [this](env::File& file) { return cluster_.download_backup(file); });
-  }
-
-  [[nodiscard]] bool is_own_history() const { return earlier_.history.starts_with(facts_.id); }
-
-  [[nodiscard]] std::string point_text() const {
-    return fmt::format(
-        "index {} ({}){}", earlier_.database.index.value, node::time_text(earlier_.database.time),
-        is_own_history() ? "" : " of another cluster's history, " + earlier_.history);
-  }
-
-  // The previews return whether there is anything to do.
-  Result<bool> preview_rewind() {
-    TRY(rebuild_states());
-    const node::RestoredDatabase& point = earlier_.database;
-    if (own_ && point.state.pages == present_.state.pages &&
-        point.state.page_sum == present_.state.page_sum)
-      return false;
-    TRY_ASSIGN(const sql::Difference difference,
-               sql::compare_files(path_of(kPresentFile), path_of(kEarlierFile), show_step()));
-    if (later_ && later_->commits == 0 && difference.empty()) return false;
-    TRY_ASSIGN(const bool has_higher_counters, raise_earlier_counters());
-    say(fmt::format("Cluster {} will go back to {}.", facts_.id, point_text()));
-    const std::string commits = later_ ? counted(later_->commits, "commit") : "all commits";
-    if (own_ && is_own_history())
-      say(fmt::format("This undoes {} in the {} up to index {} ({}):", commits,
-                      to_string(milliseconds(present_.time.unix_ms - point.time.unix_ms)),
-                      present_.index.value, node::time_text(present_.time)));
-    say(difference_lines(difference));
-    if (difference.empty()) say("  no row and no schema object differs");
-    if (has_higher_counters) say("  AUTOINCREMENT counters: stay at their highest values");
-    const bool is_complete = std::ranges::all_of(
-        difference.tables, [](const auto& table) { return table.problem.empty(); });
-    std::uint64_t rows = 0;
-    for (const sql::TableDifference& table : difference.tables)
-      rows += table.removed + table.changed;
-    say(fmt::format(
-        "It discards {}, and {} added or changed since{}.",
-        later_ ? counted(later_->commits, "later commit") : "all commits of this cluster",
-        sql::rows_text(rows),
-        is_complete ? ""
-                    : " in the tables that were compared, and an unknown number in the others"));
-    return true;
-  }
-
-  // The cluster raises the counters to its own too. Only the archive knows those of a table that
-  // was dropped since.
-  Result<bool> raise_earlier_counters() {
-    if (!later_ || later_->counters.empty()) return false;
-    TRY_ASSIGN(const auto files, sql::LocalFiles::open(path_of(kEarlierFile), show_step()));
-    TRY_ASSIGN(const std::uint64_t raised, files->raise_counters(later_->counters));
-    return raised > 0;
-  }
-
-  // Calls `plan` with a function that appends to the script.
-  template <class Plan>
-  auto with_script(Plan plan) -> decltype(plan(sql::RestoreScript::Put())) {
-    TRY_ASSIGN(const auto script, scratch_.disk().open(kScriptFile, env::OpenMode::create));
-    std::uint64_t bytes = 0;
-    return plan([&](std::string_view piece) {
-      return script->write(std::exchange(bytes, bytes + piece.size()), piece);
-    });
-  }
-
-  // std::filesystem::copy_file() would report a full disk as an I/O error.
-  Status copy_present_to_result() {
-    constexpr std::uint64_t kChunkBytes = 1U << 20U;
-    TRY_ASSIGN(const auto from, scratch_.disk().open(kPresentFile, env::OpenMode::existing));
-    TRY_ASSIGN(const auto to, scratch_.disk().open(kResultFile, env::OpenMode::create));
-    TRY_ASSIGN(const std::uint64_t bytes, from->size());
-    std::string chunk;
-    for (std::uint64_t at = 0; at < bytes; at += chunk.size()) {
-      archive_.progress().show("copying the present database (MiB)", at >> 20U, bytes >> 20U);
-      chunk.resize(std::min(kChunkBytes, bytes - at));
-      TRY(env::read_exactly(*from, at, chunk));
-      TRY(to->write(at, chunk));
-    }
-    return {};
-  }
-
-  Result<bool> preview_tables() {
-    TRY(rebuild_states());
-    TRY(copy_present_to_result());
-    const sql::TableRestore request{
-        .earlier = path_of(kEarlierFile),
-        .current = path_of(kPresentFile),
-        .result = path_of(kResultFile),
-        .names = options_.selection.tables,
-        .changed_rows = options_.changed_rows,
-        .foreign_keys = facts_.foreign_keys,
-        .counters = later_ ? later_->counters : sql::AutoincrementCounters(),
-        .progress = show_step(),
-        .before_mistake = [this](const auto& tables) { return rebuild_before_mistake(tables); }};
-    TRY_ASSIGN(const sql::TablePlan plan,
-               with_script([&](const auto& put) { return sql::plan_table_restore(request, put); }));
-    if (!plan.empty())
-      say(fmt::format("Cluster {} will get this back from {}:", facts_.id, point_text()));
-    say(difference_lines(plan.difference));
-    if (plan.raises_counters) say("  AUTOINCREMENT counters: raised to their earlier values");
-    if (!plan.empty()) say_what_tables_discard(plan.overwritten_rows);
-    for (const std::string& note : plan.notes) say("Note: " + note + '.');
-    is_reversible_ = plan.difference.schema.empty();
-    return !plan.empty();
-  }
-
-  void say_what_tables_discard(std::uint64_t rows) {
-    if (rows == 0) return say("It overwrites no present row of the chosen tables.");
-    say(fmt::format(
-        "It discards the present values of {}, in all columns. {} wrote these tables after that "
-        "point, the mistake included. To reverse one commit and keep the others, give "
-        "--undo-commit "
-        "instead.",
-        sql::rows_text(rows),
-        later_ ? counted(later_->watched_commits, "later commit")
-               : "An unknown number of commits"));
-  }
-
-  [[nodiscard]] sql::CommitReversal reversal_on(const char* present) {
-    return {.before = path_of(kEarlierFile),
-            .after = path_of(kAfterCommitFile),
-            .present = path_of(present),
-            .selection = options_.selection,
-            .may_skip_rows = options_.changed_rows == sql::ChangedRows::keep,
-            .redefined = later_->redefined,
-            .progress = show_step(),
-            .on_skipped = [this](const sql::SkippedRow& row) { return skipped_.add(row); }};
-  }
-
-  Result<bool> preview_commit() {
-    const LogIndex commit = *options_.commit;
-    if (commit > present_.index)
-      return fail(Errc::refused, fmt::format("there is no commit at index {}: the log ends at {}",
-                                             commit.value, present_.index.value));
-    TRY(own_->restore(commit.prev(), path_of(kEarlierFile)));
-    commit_history_ = own_->history();
-    TRY(examine_commits(commit.prev()));
-    if (later_->replaced)
-      return fail(Errc::refused,
-                  fmt::format("a load or VACUUM at index {} may have replaced or renumbered the "
-                              "rows. Give --to-index {} instead, with or without --table",
-                              later_->replaced->value, commit.prev().value));
-    TRY_ASSIGN(const auto after, own_->restore(commit, path_of(kAfterCommitFile)));
-    TRY_ASSIGN(present_, own_->restore(present_.index, path_of(kPresentFile)));
-    TRY_ASSIGN(const sql::ReversalPlan plan, with_script([this](const auto& put) {
-                 return sql::plan_commit_reversal(reversal_on(kPresentFile), put);
-               }));
-    say(fmt::format("The commit at index {} ({}) made these changes:", commit.value,
-                    node::time_text(after.time)));
-    say(change_lines(plan.changes));
-    say(later_->first_requests
-            ? fmt::format("The commit holds {}.", counted(*later_->first_requests, "request"))
-            : "Warning: a release before 0.5.0 made this commit, and did not count its requests. "
-              "Other clients' writes may be among these changes, and would be reverted too.");
-    say_skipped("cannot be reverted",
-                plan.skipped > 0 && !plan.alternative && !plan.split_triggers.empty());
-    say(conflict_lines(plan));
-    if (plan.skipped > 0)
-      say("If a later commit was a mistake too, undo the later mistakes first, newest first.");
-    if (plan.already_back > 0)
-      say(
-          fmt::format("Already as before the commit: {}. Either a later write has "
-                      "reverted the change, or a new row has the same key and values.",
-                      sql::rows_text(plan.already_back)));
-    if (!plan.difference.empty()) {
-      say(fmt::format("Cluster {} will get these changes:", facts_.id));
-      say(difference_lines(plan.difference));
-      say(fmt::format("It keeps {}.",
-                      counted(std::max<std::uint64_t>(later_->commits, 1) - 1, "later commit")));
-    }
-    for (const std::string& note : plan.notes) say("Note: " + note + '.');
-    TRY(check_requests());
-    if (plan.skipped > 0 && options_.changed_rows != sql::ChangedRows::keep)
-      return fail(Errc::refused, refusal_advice(plan));
-    if (!plan.has_script && plan.skipped > 0) return fail(Errc::refused, "no row can be reverted");
-    is_reversible_ = true;
-    return plan.has_script;
-  }
-
-  // Lists the rows that were not listed before.
-  void say_skipped(std::string_view heading, bool needs_earlier_rows) {
-    const bool has_deleted_rows = skipped_.has_deleted_rows();
-    say(skipped_.take_lines(heading));
-    if (has_deleted_rows)
-      say("To get back the rows that stay deleted, restore the state before the commit to a file. "
-          "Insert them from there under new keys, with all rows that refer to them in that file:");
-    else if (needs_earlier_rows)
-      say("This command restores the state before the commit to a file:");
-    else
-      return;
-    const LogIndex commit = *options_.commit;
-    say("  " + extract_command(options_, commit_history_, commit.prev(),
-                               output_path("before-commit", commit)));
-  }
-
-  // The pages of a commit do not show which of its requests changed a row.
-  [[nodiscard]] Status check_requests() const {
-    const std::uint32_t requests = later_->first_requests.value_or(1);
-    if (requests <= 1 || options_.all_requests) return {};
-    return fail(
-        Errc::refused,
-        fmt::format(
-            "the commit holds {} requests, and the undo cannot tell their changes apart. Narrow it "
-            "to the mistake with --table, --column and --only, or else repair the rows with SQL. "
-            "Add --all-requests only if the preview counts exactly the rows that the mistake "
-            "changed; any further row belongs to another client",
-            requests));
-  }
-
-  // See sql::TableRestore::before_mistake.
-  Result<std::string> rebuild_before_mistake(const std::set<std::string>& tables) {
-    const LogIndex point = earlier_.database.index;
-    if (!own_ || earlier_.history != own_->history()) return "";
-    const auto index = with_replay_file([&](env::File& file) {
-      return own_->index_before_loss(point, present_.index, tables, file);
-    });
-    if (!index && index.error().code != Errc::corrupt) return std::unexpected(index.error());
-    if (!index)
-      say("Note: rows that were deleted on purpose after that point may come back, because " +
-          index.error().text + '.');
-    if (!index || *index == point || *index == present_.index) return "";
-    TRY(own_->restore(*index, path_of(kBeforeMistakeFile)));
-    return path_of(kBeforeMistakeFile);
-  }
-
-  static bool is_confirmed() {
-    (void)std::fputs("Type yes to change the cluster: ", stderr);
-    std::string answer;
-    return std::getline(std::cin, answer) && answer == "yes";
-  }
-
-  // The preview may have taken long. The archive must still work, or else a backup must be saved.
-  Status secure_present() {
-    TRY_ASSIGN(const ClusterFacts now, cluster_.facts());
-    if (now.id != facts_.id)
-      return fail(Errc::refused, "the node belongs to another cluster now, " + now.id);
-    TRY_ASSIGN(secured_, cluster_.barrier());
-    if (own_) {
-      TRY(own_->wait_for(secured_));
-      secured_history_ = own_->history();
-      return {};
-    }
-    TRY(write_backup(backup_name()));
-    say(fmt::format("This cluster does not write to that archive, so its database was saved as {}.",
-                    backup_name()));
-    return {};
-  }
-
-  [[nodiscard]] std::string backup_name() const { return output_path("before-restore", secured_); }
-
-  [[nodiscard]] std::string output_path(std::string_view stem, LogIndex index) const {
-    const std::string name =
-        fmt::format("{}-{}-{}.sqlite", stem, facts_.id.substr(0, 8), index.value);
+  std::string output_path(const std::string& name) override {
     // The working directory of a container is usually read-only.
     if (::access(".", W_OK) == 0) return name;
     return std::filesystem::path(scratch_.path()).replace_filename(name);
   }
 
-  // Reversing the commit at `loaded` keeps the writes that follow it, and a rewind does not.
-  void say_how_to_undo(std::optional<LogIndex> loaded) {
-    say("To undo this:");
-    if (!own_) return say("  " + load_command(options_, backup_name()));
-    if (loaded && is_reversible_)
-      return say("  " + restore_command(options_, {"--undo-commit", to_string(*loaded)}));
-    say("  " + restore_command(options_,
-                               {"--history", secured_history_, "--to-index", to_string(secured_)}));
+  Status write_output(const std::string& path,
+                      const std::function<Status(env::File&)>& fill) override {
+    return write_new_file(path, fill);
   }
 
-  UndoExit report_unknown(const Error& error) {
-    archive_.progress().clear();
-    print_restore_message("the change may or may not take effect: " + error.text +
-                          ". Once the cluster has a leader, run the command with --dry-run to see "
-                          "what still differs");
-    say_how_to_undo(std::nullopt);
-    return UndoExit::unknown;
-  }
+  std::string explain(const Error& error) override { return scratch_.explain(error); }
 
-  UndoExit report_success(LogIndex loaded) {
-    say(fmt::format("Done, at index {}.", loaded.value));
-    const Status recoverable = own_ ? secure_last_writes(loaded.prev()) : Status();
-    archive_.progress().clear();
-    if (!own_) say("Writes that arrived after that file was saved are not in it.");
-    if (!recoverable)
-      print_restore_message(fmt::format(
-          "the change is made, but writes between the indexes {} and {} may not be recoverable: {}",
-          secured_.value, loaded.value, scratch_.explain(recoverable.error())));
-    say_how_to_undo(loaded);
-    return recoverable ? UndoExit::done : UndoExit::not_recoverable;
-  }
-
-  // `last` is the index before the load.
-  Status secure_last_writes(LogIndex last) {
-    TRY(own_->wait_for(last));
-    secured_ = last;
-    secured_history_ = own_->history();
-    const bool may_have_skipped =
-        options_.commit && options_.changed_rows == sql::ChangedRows::keep;
-    if (!(is_rewind() || may_have_skipped) || !own_->may_have_changes(present_.index, last))
-      return {};
-    TRY(own_->restore(last, path_of(kResultFile)));
-    if (may_have_skipped) {
-      report_late_skips();
-      return {};
-    }
-    TRY_ASSIGN(const sql::Difference difference,
-               sql::compare_files(path_of(kPresentFile), path_of(kResultFile), show_step()));
-    if (difference.empty()) return {};
-    say("These writes arrived after the preview. They were undone too, and the archive has them:");
-    say(difference_lines(difference));
-    return {};
-  }
-
-  // The result file has the state in which the cluster judged the rows again.
-  void report_late_skips() {
-    const auto plan = sql::plan_commit_reversal(reversal_on(kResultFile), nullptr);
-    if (plan) return say_skipped("changed after the preview, and stayed so", false);
-    say("Note: rows that changed after the preview were skipped, but cannot be listed, because " +
-        scratch_.explain(plan.error()) + '.');
-  }
-
-  const UndoOptions& options_;
-  OpenArchive& archive_;
+ private:
   ScratchFolder& scratch_;
-  ClusterClient cluster_;
-  ClusterFacts facts_;
-  std::optional<ArchivedStates> own_;  // Absent if the cluster does not write to the archive.
-  node::ArchiveRestore earlier_;
-  node::RestoredDatabase present_;  // The state of the preview. Without `own_`, only its index.
-  std::optional<node::LaterCommits> later_;  // Absent if the archive cannot tell.
-  SkippedRows skipped_{scratch_};
-  bool is_reversible_ = false;  // The change is one of rows only.
-  std::string commit_history_;  // The history that has the commit to reverse.
-  // The newest state before the change that is known to be recoverable.
-  LogIndex secured_;
-  std::string secured_history_;
 };
+
+class StdioUndoTerminal final : public restore::UndoTerminal {
+ public:
+  StdioUndoTerminal(const UndoOptions& options, ProgressLine& progress)
+      : options_(options), progress_(progress) {}
+
+  void say(const std::string& line) override {
+    progress_.clear();
+    fmt::print("{}\n", escape(line));
+    (void)std::fflush(stdout);
+  }
+
+  void warn(const std::string& text) override {
+    progress_.clear();
+    print_restore_message(text);
+  }
+
+  void show(const restore::RestoreProgress& progress) override {
+    progress_.show(escape(progress.phase), progress.done, progress.total);
+  }
+
+  std::string escape(std::string_view text) override { return api::escape_controls(text); }
+
+  bool confirm() override {
+    if (options_.yes) return true;
+    (void)std::fputs("Type yes to change the cluster: ", stderr);
+    std::string answer;
+    return std::getline(std::cin, answer) && answer == "yes";
+  }
+
+  std::string undo_command(const std::vector<std::string>& arguments) override {
+    return restore_command(options_, arguments);
+  }
+
+  std::string load_command(const std::string& file) override {
+    return host::load_command(options_, file);
+  }
+
+  std::string extract_command(const std::string& history, LogIndex index,
+                              const std::string& file) override {
+    return host::extract_command(options_, history, index, file);
+  }
+
+ private:
+  const UndoOptions& options_;
+  ProgressLine& progress_;
+};
+
+Result<UndoExit> undo_in(const UndoOptions& options, OpenArchive& archive, ScratchFolder& scratch) {
+  ClusterClient cluster(options.nodes, options.wait, archive.progress());
+  ScratchUndoFiles files(scratch);
+  StdioUndoTerminal terminal(options, archive.progress());
+  const restore::UndoHost outside{
+      .cluster = cluster,
+      .files = files,
+      .terminal = terminal,
+      .elapsed = [] { return std::chrono::steady_clock::now().time_since_epoch(); },
+      .pause = [](Duration span) { std::this_thread::sleep_for(span); }};
+  TRY_ASSIGN(const auto outcome, restore::run_undo(options, archive.source(), outside));
+  if (outcome == restore::UndoOutcome::unknown) return UndoExit::unknown;
+  return outcome == restore::UndoOutcome::done ? UndoExit::done : UndoExit::not_recoverable;
+}
 
 UndoExit undo_failure(const std::string& text, UndoExit exit) {
   print_restore_message(text);
@@ -510,7 +146,7 @@ UndoExit undo_with(std::span<const std::string_view> arguments) {
   if (!archive) return undo_failure(archive.error().text, UndoExit::usage);
   const auto scratch = ScratchFolder::create("");
   if (!scratch) return undo_failure(scratch.error().text, UndoExit::unchanged);
-  const auto exit = Undo(*options, **archive, **scratch).run();
+  const auto exit = undo_in(*options, **archive, **scratch);
   (*archive)->progress().clear();
   if (exit) return *exit;
   print_restore_message((*scratch)->explain(exit.error()));

@@ -14,9 +14,12 @@
 #include "base/duration.h"
 #include "client/password.h"
 #include "client/url.h"
+#include "restore/undo/undo_text.h"
 
 namespace lockstep::host {
 namespace {
+
+using restore::shell_word;
 
 struct UndoFlag {
   std::string_view name;
@@ -93,8 +96,8 @@ Status set_commit(const std::string& value, UndoOptions& options) {
   return wrong_undo_usage("--undo-commit needs an INDEX that --events lists, such as 1042");
 }
 
-Status add_kind(const std::string& value, sql::ChangeSelection& selection) {
-  using Kind = sql::ChangeKind;
+Status add_kind(const std::string& value, restore::ChangeSelection& selection) {
+  using Kind = restore::ChangeKind;
   for (const Kind kind : {Kind::inserted, Kind::updated, Kind::deleted}) {
     if (value != to_string(kind)) continue;
     selection.kinds.insert(kind);
@@ -125,7 +128,8 @@ Status set_undo_option(std::string_view name, const std::string& value, UndoOpti
   if (name == "changed-rows") {
     if (value != "keep" && value != "revert")
       return wrong_undo_usage("--changed-rows must be keep or revert");
-    options.changed_rows = value == "keep" ? sql::ChangedRows::keep : sql::ChangedRows::revert;
+    options.changed_rows =
+        value == "keep" ? restore::ChangedRows::keep : restore::ChangedRows::revert;
   }
   if (name == "wait") {
     const auto wait = parse_duration(value);
@@ -141,30 +145,20 @@ Status check_undo_options(const UndoOptions& options) {
   if (options.nodes.hosts.empty()) return wrong_undo_usage("--cluster needs the address of a node");
   if (!restore.latest && !restore.point.index && !restore.point.time)
     return wrong_undo_usage("--cluster needs --undo-commit, --to-time, --to-index or --latest");
-  const sql::ChangeSelection& selection = options.selection;
+  const restore::ChangeSelection& selection = options.selection;
   if (!options.commit && !(selection.columns.empty() && selection.kinds.empty()))
     return wrong_undo_usage("--column and --only need --undo-commit");
   if (!options.commit && options.all_requests)
     return wrong_undo_usage("--all-requests needs --undo-commit");
-  if (options.commit && options.changed_rows == sql::ChangedRows::revert)
+  if (options.commit && options.changed_rows == restore::ChangedRows::revert)
     return wrong_undo_usage(
         "--undo-commit overwrites no later write, so --changed-rows must be keep");
   if (!options.commit && selection.tables.empty() &&
-      options.changed_rows != sql::ChangedRows::refuse)
+      options.changed_rows != restore::ChangedRows::refuse)
     return wrong_undo_usage("--changed-rows needs --table or --undo-commit");
   if (options.nodes.tls.cert_file.empty() != options.nodes.tls.key_file.empty())
     return wrong_undo_usage("a client certificate needs both --client-cert and --client-key");
   return {};
-}
-
-std::string shell_word(std::string_view text) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=.,:/@%";
-  if (!text.empty() && text.find_first_not_of(kPlain) == std::string_view::npos)
-    return std::string(text);
-  std::string quoted = "'";
-  for (const char c : text) c == '\'' ? quoted += "'\\''" : quoted += c;
-  return quoted + '\'';
 }
 
 std::string absolute_path(std::string_view path) {
@@ -248,15 +242,6 @@ std::string load_command(const UndoOptions& options, const std::string& file) {
                      shell_word(fmt::format(".restore {0}{1}{0}", quote, path)));
 }
 
-std::string selection_flags(const sql::ChangeSelection& selection) {
-  std::string flags;
-  for (const std::string& table : selection.tables) flags += " --table " + shell_word(table);
-  for (const std::string& column : selection.columns) flags += " --column " + shell_word(column);
-  for (const sql::ChangeKind kind : selection.kinds)
-    flags += fmt::format(" --only {}", to_string(kind));
-  return flags.erase(0, 1);
-}
-
 bool names_cluster(std::span<const std::string_view> arguments) {
   return std::ranges::any_of(arguments, [](std::string_view argument) {
     const UndoFlag* const flag = undo_flag_of(argument);
@@ -333,6 +318,7 @@ Result<UndoOptions> parse_undo_options(std::span<const std::string_view> argumen
   }
   if (options.commit) TRY(add_point_for_commit(others));
   TRY_ASSIGN(options.restore, parse_restore_options(others));
+  options.earlier = {.point = options.restore.point, .history = options.restore.history};
   TRY(check_undo_options(options));
   std::string& credentials = options.nodes.credentials;
   TRY_ASSIGN(credentials, client::complete_credentials(credentials, options.password_file));

@@ -1,7 +1,6 @@
 // The command line of `lockstep restore --cluster`.
 #pragma once
 
-#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -9,24 +8,16 @@
 
 #include "client/nodes.h"
 #include "host/archive/restore_options.h"
-#include "sql/undo/commit_reversal.h"
-#include "sql/undo/table_restore.h"
+#include "restore/undo/undo.h"
 
 namespace lockstep::host {
 
-struct UndoOptions {
+struct UndoOptions : restore::UndoRequest {
   RestoreOptions restore;  // The archive, the history, and the point unless `commit` is set.
   client::NodesOptions nodes;
-  std::optional<LogIndex> commit;  // The commit to reverse.
-  // Without `commit` only the tables count, and none means the whole database.
-  sql::ChangeSelection selection;
-  sql::ChangedRows changed_rows = sql::ChangedRows::refuse;
   std::string extensions_path;
   std::string password_file;
-  Duration wait = seconds(60);
-  bool all_requests = false;
   bool yes = false;
-  bool dry_run = false;
   // The flags that reach the same cluster, quoted for a shell and without a password.
   std::string connection_flags;
 };
@@ -44,8 +35,5 @@ std::string load_command(const UndoOptions& options, const std::string& file);
 // The command that writes the archived state at `index` to `file`.
 std::string extract_command(const UndoOptions& options, const std::string& history, LogIndex index,
                             const std::string& file);
-
-// The flags that make this selection, quoted for a shell.
-std::string selection_flags(const sql::ChangeSelection& selection);
 
 }  // namespace lockstep::host

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "node/common/apply_times.h"
-#include "node/recovery/restore.h"
+#include "restore/archive/restore.h"
 #include "sim/machine/disk/disk.h"
 #include "sql/checksum/page_hash.h"
 
@@ -71,11 +71,11 @@ class Archive : public testing::Test {
     return read_catalog(names);
   }
   // Returns the position of the mark, or the error.
-  std::string restore(const RestorePoint& point) {
+  std::string restore(const restore::RestorePoint& point) {
     sim::SimDisk disk{Rng(1)};
     const auto file = disk.open("out", env::OpenMode::create).value();
     const auto read = [this](const std::string& name) { return objects_.at(name); };
-    const auto restored = restore_archive(catalog().at(0), point, read, *file);
+    const auto restored = restore::restore_archive(catalog().at(0), point, read, *file);
     return restored ? std::to_string(disk.contents("out").value_or("").find('x'))
                     : restored.error().text;
   }

@@ -1,6 +1,6 @@
 // Which state a restore chooses, and what it does about damage, imprecise times and several
 // histories or clusters.
-#include "node/recovery/archive_restore.h"
+#include "restore/archive/archive_restore.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-#include "node/recovery/verify.h"
+#include "restore/archive/verify.h"
 #include "sim/machine/store/memory_store.h"
 #include "sql/checksum/page_hash.h"
 
@@ -89,9 +89,9 @@ class ArchiveRestoreTest : public testing::Test {
   void corrupt(const std::string& key) { store_.objects.at(key).remove_suffix(1); }
 
   // Returns the mark with the range of any doubt, or the error.
-  std::string restore(const ArchiveSelection& selection) {
+  std::string restore(const restore::ArchiveSelection& selection) {
     sim::MemoryFile file;
-    result_ = restore_from_archive({.store = store_, .prefix = "a/"}, selection, file);
+    result_ = restore::restore_from_archive({.store = store_, .prefix = "a/"}, selection, file);
     if (!result_) return result_.error().text;
     const auto& doubt = result_->database.doubt;
     return std::to_string(file.bytes.at(60)) +
@@ -104,16 +104,16 @@ class ArchiveRestoreTest : public testing::Test {
   std::string following() { return restore({.follows_clusters = true}); }
   std::string problems(std::int64_t window_start_s) {
     sim::MemoryFile file;
-    const auto verdict =
-        verify_archive({.store = store_, .prefix = "a/"}, "", {window_start_s * 1000}, file)
-            .value();
+    const auto verdict = restore::verify_archive({.store = store_, .prefix = "a/"}, "",
+                                                 {window_start_s * 1000}, file)
+                             .value();
     return verdict.problems.empty() ? "" : verdict.problems[0];
   }
 
   std::string history_ = std::string(32, 'a') + "-00000001";
   std::map<std::string, std::string> bytes_;
   sim::MemoryStore store_;
-  Result<ArchiveRestore> result_;
+  Result<restore::ArchiveRestore> result_;
 };
 
 TEST_F(ArchiveRestoreTest, only_an_absent_archive_is_not_found) {
@@ -371,12 +371,13 @@ TEST_F(ArchiveRestoreTest, the_age_is_that_of_the_last_upload_and_never_in_the_f
   add_log(2, 3, {.shift_s = 1000});
   add_log(4, 5);
   sim::MemoryFile file;
-  const auto verdict = verify_archive({.store = store_, .prefix = "a/"}, "", {}, file).value();
+  const auto verdict =
+      restore::verify_archive({.store = store_, .prefix = "a/"}, "", {}, file).value();
   EXPECT_EQ(verdict.last_upload, WallTime{5000});
-  EXPECT_TRUE(check_age("it", {5000}, {6000}, seconds(1)));
-  EXPECT_FALSE(check_age("it", {5000}, {6001}, seconds(1)));
-  EXPECT_TRUE(check_age("it", {65'000}, {5000}, seconds(600)));
-  EXPECT_FALSE(check_age("it", {65'001}, {5000}, seconds(600)));
+  EXPECT_TRUE(restore::check_age("it", {5000}, {6000}, seconds(1)));
+  EXPECT_FALSE(restore::check_age("it", {5000}, {6001}, seconds(1)));
+  EXPECT_TRUE(restore::check_age("it", {65'000}, {5000}, seconds(600)));
+  EXPECT_FALSE(restore::check_age("it", {65'001}, {5000}, seconds(600)));
 }
 
 TEST_F(ArchiveRestoreTest, a_damaged_cluster_is_not_replaced_by_an_older_one) {

@@ -1,6 +1,6 @@
 // Reversals of one commit. Plain SQLite makes the three states, and the scripts run through the
 // real loader.
-#include "sql/undo/commit_reversal.h"
+#include "restore/rows/commit_reversal.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -13,8 +13,8 @@
 #include <string>
 
 #include "base/rng.h"
+#include "restore/rows/table_restore.h"
 #include "sql/backup/origin.h"
-#include "sql/undo/table_restore.h"
 #include "tests/sql/support/plain_sqlite.h"
 #include "tests/sql/support/support.h"
 
@@ -58,12 +58,12 @@ class CommitReversalTest : public testing::Test {
         .exec(fmt::format("PRAGMA schema_version={}",
                           std::stoi(rows("PRAGMA schema_version")) - own_tables));
     skipped_rows.clear();
-    request.on_skipped = [this](const SkippedRow& row) {
+    request.on_skipped = [this](const restore::SkippedRow& row) {
       skipped_rows += fmt::format("{} {}: {}; ", row.table, row.key, row.reason);
       return Status();
     };
     std::string script;
-    auto planned = plan_commit_reversal(request, [&script](std::string_view piece) {
+    auto planned = restore::plan_commit_reversal(request, [&script](std::string_view piece) {
       script += piece;
       return Status();
     });
@@ -84,8 +84,8 @@ class CommitReversalTest : public testing::Test {
 
   Rig rig;
   std::string folder;
-  CommitReversal request{.before = {}, .after = {}, .present = {}, .may_skip_rows = true};
-  ReversalPlan plan;
+  restore::CommitReversal request{.before = {}, .after = {}, .present = {}, .may_skip_rows = true};
+  restore::ReversalPlan plan;
   int undos = 0;
   std::string skipped_rows;
 };
@@ -163,8 +163,8 @@ TEST_F(CommitReversalTest, a_refilled_row_with_a_later_reference_needs_a_confirm
   EXPECT_EQ(undo(kCustomers, mistake, ""), "");
   EXPECT_EQ(undo(kCustomers, mistake, order), "no script");
   EXPECT_EQ(plan.skipped, 1U);
-  EXPECT_TRUE(undo(kCustomers, mistake, "", order).contains(kChangedSincePreview));
-  request.selection.kinds = {ChangeKind::updated};
+  EXPECT_TRUE(undo(kCustomers, mistake, "", order).contains(restore::kChangedSincePreview));
+  request.selection.kinds = {restore::ChangeKind::updated};
   EXPECT_EQ(undo(kCustomers, mistake, order), "");
 }
 
@@ -173,10 +173,11 @@ TEST_F(CommitReversalTest, the_cluster_checks_the_cells_again) {
   ASSERT_EQ(undo(kCustomers, kAllFree, "", racing), "");
   EXPECT_EQ(rows("SELECT plan FROM c"), "'gold' / 'vip' / 'gold'");
   request.may_skip_rows = false;
-  EXPECT_TRUE(undo(kCustomers, kAllFree, "", racing).contains(kChangedSincePreview));
+  EXPECT_TRUE(undo(kCustomers, kAllFree, "", racing).contains(restore::kChangedSincePreview));
   EXPECT_EQ(rows("SELECT plan FROM c"), "'free' / 'vip' / 'free'");
   for (const char* const other : {"VACUUM", "ALTER TABLE c ADD x"})
-    EXPECT_TRUE(undo(kCustomers, kAllFree, "", other).contains(kChangedSincePreview)) << other;
+    EXPECT_TRUE(undo(kCustomers, kAllFree, "", other).contains(restore::kChangedSincePreview))
+        << other;
 }
 
 TEST_F(CommitReversalTest, an_inserted_row_stays_if_it_is_changed_or_referred_to) {
@@ -190,8 +191,8 @@ TEST_F(CommitReversalTest, an_inserted_row_stays_if_it_is_changed_or_referred_to
   EXPECT_EQ(rows("SELECT id FROM c WHERE id > 3"), "5 / 6");
   EXPECT_EQ(rows("SELECT id FROM o"), "1 / 2 / 4");
   EXPECT_EQ(rows("SELECT seq FROM sqlite_sequence"), "7");
-  EXPECT_TRUE(
-      undo(kCustomers, mistake, "", "INSERT INTO o VALUES(4, 6)").contains(kChangedSincePreview));
+  EXPECT_TRUE(undo(kCustomers, mistake, "", "INSERT INTO o VALUES(4, 6)")
+                  .contains(restore::kChangedSincePreview));
   EXPECT_EQ(rows("SELECT count(*) FROM c"), "7");
 }
 
@@ -203,7 +204,7 @@ TEST_F(CommitReversalTest, a_deleted_row_needs_free_keys_and_its_own_parent) {
   EXPECT_EQ(rows("SELECT id, seat FROM c ORDER BY id"), "1,9 / 2,2 / 8,3");
   EXPECT_EQ(rows("SELECT * FROM o"), "2,2");
   EXPECT_TRUE(undo(kCustomers, "DELETE FROM o", "", "DELETE FROM c WHERE id = 1")
-                  .contains(kChangedSincePreview));
+                  .contains(restore::kChangedSincePreview));
   EXPECT_TRUE(undo(kCustomers, "DELETE FROM c", "", "INSERT INTO c(id, seat) VALUES(8, 3)")
                   .contains("UNIQUE"));
   EXPECT_EQ(rows("SELECT id FROM c"), "8");
@@ -228,12 +229,12 @@ TEST_F(CommitReversalTest, options_select_among_the_changes) {
   ASSERT_EQ(undo(kCustomers, mistake, "UPDATE c SET spent = 2"), "");
   EXPECT_EQ(rows("SELECT plan, spent FROM c WHERE id = 1"), "'gold',2");
   std::string preview;
-  for (const CommitChange& each : plan.changes)
+  for (const restore::CommitChange& each : plan.changes)
     preview += fmt::format("{}{} {} {} {}; ", each.table, each.column, each.rows,
                            to_string(each.kind), each.is_selected);
   EXPECT_EQ(preview, R"(audit 3 inserted false; c"plan" 3 updated true; )"
                      R"(c"spent" 3 updated false; o 1 deleted false; )");
-  request.selection = {.kinds = {ChangeKind::deleted}};
+  request.selection = {.kinds = {restore::ChangeKind::deleted}};
   ASSERT_EQ(undo(kCustomers, mistake, ""), "");
   EXPECT_EQ(rows("SELECT count(*), (SELECT max(plan) FROM c) FROM o"), "2,'free'");
   request.selection = {.tables = {"c", "typo"}};
@@ -283,7 +284,8 @@ TEST_F(CommitReversalTest, full_text_indexes_stay_consistent) {
   request.selection = {.tables = {"d"}};
   ASSERT_EQ(undo(mirrored("", "new.id"), mistake, later), "");
   EXPECT_EQ(rows("SELECT rowid FROM f('jam')"), "4");
-  EXPECT_TRUE(undo(mirrored("", "new.id"), mistake, "", later).contains(kChangedSincePreview));
+  EXPECT_TRUE(
+      undo(mirrored("", "new.id"), mistake, "", later).contains(restore::kChangedSincePreview));
   ASSERT_EQ(undo(mirrored("", "new.id"), "DELETE FROM d", ""), "");
   EXPECT_EQ(rows("SELECT rowid FROM f('tea')"), "1 / 2");
   EXPECT_TRUE(undo(mirrored("", "new.id + 10"), mistake, later).contains("other rowids"));

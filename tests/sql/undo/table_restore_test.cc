@@ -1,6 +1,6 @@
 // Table restores, against what plain SQLite holds if the mistake never happens. The scripts run
 // through the real loader.
-#include "sql/undo/table_restore.h"
+#include "restore/rows/table_restore.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -46,7 +46,8 @@ class TableRestoreTest : public testing::Test {
   }
   // Returns the error of the plan or of its script, or "". `racing` runs between the two.
   std::string restore(const std::string& before, const std::string& since,
-                      std::vector<std::string> names, ChangedRows changed = ChangedRows::refuse,
+                      std::vector<std::string> names,
+                      restore::ChangedRows changed = restore::ChangedRows::refuse,
                       const std::string& racing = "") {
     make("earlier", before);
     make("before-mistake", before + on_purpose);
@@ -55,7 +56,7 @@ class TableRestoreTest : public testing::Test {
                                std::filesystem::copy_options::overwrite_existing);
     load_file("current");
     std::string script;
-    auto planned = plan_table_restore(
+    auto planned = restore::plan_table_restore(
         {.earlier = path("earlier"),
          .current = path("current"),
          .result = path("result"),
@@ -86,7 +87,7 @@ class TableRestoreTest : public testing::Test {
   std::string folder;
   bool foreign_keys = true;
   std::string on_purpose;  // Runs between the restored point and the mistake.
-  TablePlan plan;
+  restore::TablePlan plan;
 };
 
 constexpr char kShopSchema[] = R"(
@@ -174,7 +175,7 @@ TEST_F(TableRestoreTest, gives_the_database_that_never_saw_the_mistake) {
     const bool updates = rng.chance(1, 2);
     if (updates) mistake += fmt::format("UPDATE orders SET v = {} WHERE id < 30;", any_value(rng));
     ASSERT_EQ(restore(before, mistake + later, {"ORDERS"},
-                      updates ? ChangedRows::revert : ChangedRows::refuse),
+                      updates ? restore::ChangedRows::revert : restore::ChangedRows::refuse),
               "");
     std::vector<std::string> restored;
     for (const char* query : kShopQueries) restored.push_back(rows(query));
@@ -214,7 +215,7 @@ TEST_F(TableRestoreTest, leaves_out_a_cascaded_row_whose_key_is_taken_only_when_
   const std::string since =
       "DELETE FROM t; INSERT INTO t VALUES(3,'c'); INSERT INTO c(t) VALUES(3);";
   EXPECT_TRUE(restore(before, since, {"t"}).contains("cannot get back 1 row"));
-  EXPECT_EQ(restore(before, since, {"t"}, ChangedRows::keep), "");
+  EXPECT_EQ(restore(before, since, {"t"}, restore::ChangedRows::keep), "");
   EXPECT_TRUE(notes("cannot get back 1 row"));
   EXPECT_EQ(rows("SELECT * FROM c ORDER BY id"), " 1,3 / 2,2");
 }
@@ -224,20 +225,21 @@ TEST_F(TableRestoreTest, a_dropped_column_returns_after_it_is_added_again) {
       "CREATE TABLE t(id INTEGER PRIMARY KEY, a, b); INSERT INTO t VALUES(1,2,3);";
   const std::string since = "ALTER TABLE t DROP a;";
   EXPECT_TRUE(restore(before, since, {"t"}).contains("add that again"));
-  EXPECT_EQ(restore(before, since + "ALTER TABLE t ADD a;", {"t"}, ChangedRows::revert), "");
+  EXPECT_EQ(restore(before, since + "ALTER TABLE t ADD a;", {"t"}, restore::ChangedRows::revert),
+            "");
   EXPECT_EQ(rows("SELECT id, a, b FROM t"), " 1,2,3");
 }
 
 TEST_F(TableRestoreTest, overwrites_a_changed_row_only_when_told_to) {
   const std::string since = "DELETE FROM t; INSERT INTO t(v) VALUES('new');";
   EXPECT_TRUE(restore(kTwoRows, since, {"t"}).contains("1 row with other values"));
-  EXPECT_EQ(restore(kTwoRows, since, {"t"}, ChangedRows::keep), "");
+  EXPECT_EQ(restore(kTwoRows, since, {"t"}, restore::ChangedRows::keep), "");
   EXPECT_EQ(rows("SELECT * FROM t ORDER BY id"), " 1,'new' / 2,'b'");
   EXPECT_EQ(
       restore(
           kTwoRows,
           "DELETE FROM t; ALTER TABLE t ADD w DEFAULT 0; INSERT INTO t VALUES(1,'b',5),(3,'c',6);",
-          {"t"}, ChangedRows::revert),
+          {"t"}, restore::ChangedRows::revert),
       "");
   EXPECT_EQ(rows("SELECT * FROM t ORDER BY id"), " 1,'a',5 / 2,'b',0 / 3,'c',6");
 }
@@ -245,14 +247,15 @@ TEST_F(TableRestoreTest, overwrites_a_changed_row_only_when_told_to) {
 TEST_F(TableRestoreTest, never_replaces_a_newer_row) {
   EXPECT_TRUE(restore(kTwoRows, "INSERT INTO t VALUES(3,'a');", {"t"})
                   .contains("UNIQUE constraint failed: t.v"));
-  EXPECT_TRUE(
-      restore(kTwoRows, "DELETE FROM t;", {"t"}, ChangedRows::keep, "INSERT INTO t VALUES(3,'b')")
-          .contains("UNIQUE"));
+  EXPECT_TRUE(restore(kTwoRows, "DELETE FROM t;", {"t"}, restore::ChangedRows::keep,
+                      "INSERT INTO t VALUES(3,'b')")
+                  .contains("UNIQUE"));
   EXPECT_EQ(rows("SELECT * FROM t"), " 3,'b'");
   for (const char* racing : {"UPDATE t SET v='B!' WHERE id=2",
                              "CREATE TRIGGER x AFTER INSERT ON t BEGIN SELECT 1; END"}) {
-    EXPECT_TRUE(restore(kTwoRows, "UPDATE t SET v=v||'!';", {"t"}, ChangedRows::revert, racing)
-                    .contains(kChangedSincePreview));
+    EXPECT_TRUE(
+        restore(kTwoRows, "UPDATE t SET v=v||'!';", {"t"}, restore::ChangedRows::revert, racing)
+            .contains(restore::kChangedSincePreview));
     EXPECT_EQ(rows("SELECT v FROM t WHERE id=1"), " 'a!'");
   }
 }
@@ -267,8 +270,8 @@ TEST_F(TableRestoreTest, a_row_stays_deleted_if_its_other_parent_does) {
   EXPECT_EQ(restore(before, since, {"t"}), "");
   EXPECT_EQ(rows("SELECT * FROM c"), " 2,2,null");
   EXPECT_TRUE(notes("does not get back 1 row"));
-  EXPECT_TRUE(restore(before, since, {"t"}, ChangedRows::keep, "DELETE FROM u WHERE id=2")
-                  .contains(kChangedSincePreview));
+  EXPECT_TRUE(restore(before, since, {"t"}, restore::ChangedRows::keep, "DELETE FROM u WHERE id=2")
+                  .contains(restore::kChangedSincePreview));
   EXPECT_TRUE(restore(before, "DROP TABLE t;", {"c"}).contains("Choose that table too"));
 }
 
@@ -312,7 +315,7 @@ TEST_F(TableRestoreTest, restores_virtual_tables_or_says_why_not) {
   EXPECT_EQ(restore(before,
                     "DROP TABLE f; DELETE FROM g WHERE v='jam'; UPDATE r SET b=9 WHERE id=4; "
                     "DELETE FROM t; INSERT INTO x(x) VALUES('rebuild');",
-                    {"f", "g", "r", "t"}, ChangedRows::revert),
+                    {"f", "g", "r", "t"}, restore::ChangedRows::revert),
             "");
   EXPECT_EQ(rows("SELECT rowid, (SELECT v FROM f_config WHERE k='rank') FROM f('tea')"),
             " 7,'bm25(2.0)'");
@@ -334,13 +337,14 @@ TEST_F(TableRestoreTest, a_comparison_counts_rows_and_names_schema_objects) {
   const std::string since =
       "UPDATE t SET v='A' WHERE id=1; DELETE FROM t WHERE id=2; INSERT INTO t VALUES(3,3),(4,4);"
       "UPDATE w SET c0=1.0; DROP TABLE gone; CREATE INDEX i ON t(v);";
-  EXPECT_EQ(restore(before, since, {"w"}, ChangedRows::revert), "");
+  EXPECT_EQ(restore(before, since, {"w"}, restore::ChangedRows::revert), "");
   EXPECT_EQ(rows("SELECT typeof(c0) FROM w"), " 'integer'");
-  const Difference difference = compare_files(path("earlier"), path("current"), {}).value();
+  const restore::Difference difference =
+      restore::compare_files(path("earlier"), path("current"), {}).value();
   std::string shown;
-  for (const SchemaDifference& each : difference.schema)
+  for (const restore::SchemaDifference& each : difference.schema)
     shown += fmt::format("{} {} {}; ", each.type, each.name, static_cast<int>(each.kind));
-  for (const TableDifference& each : difference.tables)
+  for (const restore::TableDifference& each : difference.tables)
     shown += fmt::format("{} +{} -{} ~{}{}; ", each.name, each.added, each.removed, each.changed,
                          each.problem);
   EXPECT_EQ(shown, "table gone 1; index i 0; gone +0 -1 ~0; t +2 -1 ~1; w +0 -0 ~1; ");
