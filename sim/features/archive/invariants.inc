@@ -12,6 +12,9 @@
  "Each archived entry was committed within the bounds that the archive states."},
 {"archive uploads in a loop", Topic::liveness,
  "A leader starts no base before one is due, unless an object was damaged."},
+{"archive downloads too often", Topic::liveness,
+ "An idle leader reads an object back after its upload, and then once in a day or in a shorter "
+ "retention period."},
 {"archive is described wrongly", Topic::database,
  "An archive's events and its verification agree with what a restore gives, and it records "
  "no clone unless one has run."},

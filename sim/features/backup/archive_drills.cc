@@ -279,6 +279,22 @@ void run_damage_drill(const BackupSite& site, Rng rng) {
       return;
 }
 
+void run_read_back_drill(const BackupSite& site, Rng rng) {
+  const Duration retention = seconds(rng.between(3, 6));
+  DrillSite drill(site, rng.derive("drill"));
+  SideCluster& cluster = drill.add(
+      {.archive = node::ArchivePolicy{.interval = kDrillArchiveInterval, .retention = retention}});
+  if (!drill.add_mark(cluster, "first") || !drill.wait_for_archive(cluster)) return;
+  drill.pass(2 * retention);
+  // Retention may verify the base once more, before it deletes the log that precedes it.
+  constexpr std::uint64_t kDownloadsMax = 4;
+  for (const std::string& key : keys_to_damage(drill, node::ObjectKind::part, {})) {
+    const std::uint64_t downloads = drill.store().objects().at(key).downloads;
+    drill.expect("archive downloads too often", downloads >= 1 && downloads <= kDownloadsMax,
+                 fmt::format("{} was read {} times in two retention periods", key, downloads));
+  }
+}
+
 void run_retention_drill(const BackupSite& site, Rng rng) {
   constexpr Duration kRetention = seconds(2);
   constexpr Duration kPause = milliseconds(300);

@@ -23,6 +23,9 @@ void run_resumed_base_drill(const BackupSite& site, Rng rng);
 // must make the latest state restorable again, and its status must not promise the lost period.
 void run_damage_drill(const BackupSite& site, Rng rng);
 
+// An idle cluster outlasts two retention periods. It must read its base back, but not too often.
+void run_read_back_drill(const BackupSite& site, Rng rng);
+
 // A busy cluster outlasts its retention period, while its second base may be corrupt. The oldest
 // commit of that period must be restorable at all times.
 void run_retention_drill(const BackupSite& site, Rng rng);

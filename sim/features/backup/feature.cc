@@ -51,7 +51,7 @@ void run_identity_scenes(World& world) {
 void run_archive_scenes(World& world) {
   run_half_of(world, {run_staging_drill, run_backlog_drill, run_gap_drill, run_resumed_base_drill,
                       run_damage_drill, run_retention_drill, run_forked_history_drill,
-                      run_restore_point_drill, run_undo_command_drill});
+                      run_restore_point_drill, run_undo_command_drill, run_read_back_drill});
 }
 
 }  // namespace

@@ -79,6 +79,7 @@ class SimStore::Connection final : public env::ObjectStore {
 
   Status get(const std::string& key, const env::ObjectSink& sink) override {
     TRY_ASSIGN(const Object object, fetch(key));
+    ++store_.objects_.at(key).downloads;
     for (std::string_view rest = object.bytes; !rest.empty();) {
       const std::string_view piece = rest.substr(0, kDownloadPieceBytes);
       rest.remove_prefix(piece.size());

@@ -38,6 +38,7 @@ class SimStore {
     std::string bytes;
     env::ObjectLabel label;
     TimePoint created;
+    std::uint64_t downloads = 0;
   };
   using Objects = std::map<std::string, Object>;
   // Is called before a request of `machine` replaces, creates or deletes an object. `next` is null

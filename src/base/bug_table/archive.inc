@@ -47,3 +47,4 @@
 {"late_upload_taken_for_clone", "a leader takes a deposed leader's late upload for that of a clone"},
 {"history_key_drops_successor", "a recovery with a history key ignores that cluster's successor"},
 {"follower_key_unchecked", "a follower with the wrong key file shows no warning"},
+{"archive_read_back_loops", "an idle leader downloads its whole base at every inspection"},

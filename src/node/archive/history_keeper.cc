@@ -18,6 +18,9 @@ namespace {
 
 constexpr Tunable<Duration> kRetentionPeriodMax{"archive_retention_period_max",
                                                 std::chrono::hours(1)};
+// Providers bill downloads, so an object is read again only after this time, or after the retention
+// period if that is shorter.
+constexpr Duration kReadBackPeriodMax = std::chrono::hours(24);
 // Listings may be late, so an inspection is repeated after this time before its result counts.
 constexpr Tunable<Duration> kSecondInspectionDelay{"archive_second_inspection_delay", seconds(3)};
 constexpr Tunable<Duration> kUnlistedErrorAfter{"archive_unlisted_error_after", seconds(5)};
@@ -158,23 +161,27 @@ bool HistoryKeeper::add_corrupt(CorruptObjects found) {
 }
 
 void HistoryKeeper::inspect() {
+  if (cursor_.is_at_end &&
+      (context_.now() >= read_back_due_ || LOCKSTEP_BUG(archive_read_back_loops)))
+    cursor_ = {};
+  if (cursor_.parts == 0 && !cursor_.is_at_end)
+    read_back_due_ =
+        context_.now() + std::min(context_.target.policy.retention, kReadBackPeriodMax);
   Inspection inspection{.base = *base_, .tail = tail(), .corrupt = corrupt_, .cursor = cursor_};
-  inspection_.run(
-      [inspection](ArchivePlace& place) { return inspect_history(place, inspection); },
-      [this, writer = base_->writer, was_at_end = cursor_.is_at_end](Result<Inspection> found) {
-        add_corrupt(std::move(found->corrupt));
-        if (!base_ || base_->writer != writer) return;
-        base_ = found->base;
-        // plan_deletions() may have begun another pass meanwhile.
-        if (cursor_.is_at_end == was_at_end) cursor_ = found->cursor;
-        inspection_due_ = context_.now() + context_.inspection_period();
-        if (!found->damage.empty()) return note_damage(*found);
-        suspects_damage_ = false;
-        is_base_usable_ = true;
-        has_old_key_ = found->has_old_key;
-        if (has_old_key_) context_.keys.report_new_key();
-        note_listing(*found);
-      });
+  inspection_.run([inspection](ArchivePlace& place) { return inspect_history(place, inspection); },
+                  [this, writer = base_->writer](Result<Inspection> found) {
+                    add_corrupt(std::move(found->corrupt));
+                    if (!base_ || base_->writer != writer) return;
+                    base_ = found->base;
+                    cursor_ = found->cursor;
+                    inspection_due_ = context_.now() + context_.inspection_period();
+                    if (!found->damage.empty()) return note_damage(*found);
+                    suspects_damage_ = false;
+                    is_base_usable_ = true;
+                    has_old_key_ = found->has_old_key;
+                    if (has_old_key_) context_.keys.report_new_key();
+                    note_listing(*found);
+                  });
 }
 
 void HistoryKeeper::note_damage(const Inspection& found) {
@@ -239,7 +246,6 @@ void HistoryKeeper::plan_deletions() {
       [this, period](Result<RetentionPlan> plan) {
         retention_due_ = context_.now() + period;
         if (add_corrupt(std::move(plan->corrupt))) inspection_due_ = {};
-        if (cursor_.is_at_end) cursor_ = {};
         if (!LOCKSTEP_BUG(archive_never_pruned)) expired_ = std::move(plan->expired);
         restorable_from_ = plan->restorable_from;
         tick();

@@ -54,6 +54,7 @@ class HistoryKeeper {
 
   TimePoint inspection_due_;
   ReadBackCursor cursor_;
+  TimePoint read_back_due_;  // The next pass over objects that have been read already.
   CorruptObjects corrupt_;
   bool suspects_damage_ = false;  // The last inspection found some.
   std::string damage_;            // It is confirmed, and no new base has made up for it yet.

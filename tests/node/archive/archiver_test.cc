@@ -263,7 +263,7 @@ TEST_F(Archiving, a_corrupt_part_is_found_and_replaced_also_in_an_idle_cluster) 
   ASSERT_TRUE(until([&] { return archive().bases == 2; }, seconds(30)));
   world->run_for(seconds(5));
   damage(catalog().at(0).parts.back(), false);
-  ASSERT_TRUE(until([&] { return archive().bases == 3; }, seconds(30)));
+  ASSERT_TRUE(until([&] { return archive().bases == 3; }, policy_.retention + seconds(30)));
   world->run_for(seconds(100));
   EXPECT_EQ(archive().bases, 3U);
   EXPECT_EQ(catalog().at(0).bases.size(), 1U);
