@@ -17,6 +17,7 @@
 #include "host/extensions/extension_loader.h"
 #include "node/archive/place.h"
 #include "node/common/lineage.h"
+#include "restore/undo/undo_text.h"
 
 namespace lockstep::host {
 namespace {
@@ -41,6 +42,12 @@ std::string listing_text(const restore::ArchiveSource& source,
     if (ranges.empty()) text += "  nothing can be restored: no base is complete\n";
     const std::string facts = lineage ? lineage->describe(std::string(history.cluster())) : "";
     if (!facts.empty()) text += fmt::format("  lineage: {}\n", facts);
+    const auto is_cloned = restore::records_clone(source, history.cluster());
+    if (!is_cloned)
+      print_restore_message("warning: cannot look for the record of a clone: " +
+                            is_cloned.error().text);
+    else if (*is_cloned)
+      text += fmt::format("  clone: {}\n", restore::kCloneWarning);
   }
   return text;
 }
@@ -88,8 +95,34 @@ Result<std::vector<std::string>> list_readable_events(
   return std::vector{fmt::format("events of history {} are unknown: {}", history.name, failure)};
 }
 
+// Counts the commits that --events leaves out.
+struct OmittedCommits {
+  std::uint64_t count = 0;
+  std::uint64_t most_rows = 0;
+  LogIndex last;  // Within one history, whose log may be replayed more than once.
+
+  void add(LogIndex commit, std::uint64_t rows) {
+    if (commit <= last) return;
+    last = commit;
+    ++count;
+    most_rows = std::max(most_rows, rows);
+  }
+
+  // Scripts read the list, so this goes to standard error.
+  void print() const {
+    if (count == 0) return;
+    std::fflush(stdout);
+    print_restore_message(fmt::format(
+        "the list omits {}, which deleted or updated up to {} of a table. Give --min-rows COUNT to "
+        "list those that change at least COUNT rows, and --since TIME to shorten the list",
+        restore::counted(count, "smaller commit"), restore::counted(most_rows, "row")));
+  }
+};
+
 Status print_events(OpenArchive& archive, const restore::ArchiveListing& listing,
-                    const restore::EventQuery& query) {
+                    restore::EventQuery query) {
+  OmittedCommits omitted;
+  query.on_omitted = std::bind_front(&OmittedCommits::add, &omitted);
   TRY_ASSIGN(const auto scratch, ScratchFolder::create(""));
   TRY_ASSIGN(const auto file, scratch->disk().open("events", env::OpenMode::create));
   file->stay_in_memory();
@@ -97,6 +130,7 @@ Status print_events(OpenArchive& archive, const restore::ArchiveListing& listing
   bool is_complete = true;
   for (const node::ArchiveHistory& history : listing.histories()) {
     if (query.since && history.newest_time() < *query.since) continue;
+    omitted.last = {};
     const auto print = [&](const restore::ArchiveEvent& event) {
       archive.progress().clear();
       if (std::exchange(headed, &history) != &history) {
@@ -124,6 +158,7 @@ Status print_events(OpenArchive& archive, const restore::ArchiveListing& listing
                 : "To reverse the row changes of an event and keep later writes, give its INDEX to "
                   "--undo-commit, with --cluster NODE.\n"
                   "For the database just before an event, give its BEFORE to --to-index.");
+  omitted.print();
   return is_complete ? Status{} : fail(Errc::corrupt, "the list of events is incomplete");
 }
 

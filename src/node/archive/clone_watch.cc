@@ -106,8 +106,10 @@ std::string CloneWatch::warning() const {
   const ArchiveTarget& target = context_.target;
   return fmt::format(
       "two clusters with the ID {} have archived to {} at the same time, so one runs on a copy of "
-      "the other's disks. A restore must name the history, and nothing expires. Stop the copy, and "
-      "restart the real cluster's nodes with a new \"name\" or \"path\" in the file of -archive",
+      "the other's disks. A restore must name the history, and nothing expires. Stop the copy, "
+      "note archive.history of the real leader, and keep the file of -archive. Then choose a new "
+      "\"name\" or \"path\" for -archive and -auto-restore, and restart the real nodes, the leader "
+      "last. See \"Copies of a cluster\" in the manual",
       cluster_, target.workers.describe(target.prefix));
 }
 

@@ -401,6 +401,18 @@ Status check_successors(const ArchiveSource& source, const ArchiveSelection& sel
   return {};
 }
 
+// A restore that names no history of a cloned cluster has been refused already.
+void note_clone(const ArchiveSource& source, const ArchiveSelection& selection,
+                RestoredDatabase& restored) {
+  const std::string cluster = to_string(cluster_id_of(restored.history));
+  if (selection.history.size() <= cluster.size()) return;
+  const auto is_cloned = records_clone(source, cluster);
+  if (!is_cloned)
+    restored.notes.push_back("cannot look for the record of a clone: " + is_cloned.error().text);
+  else if (*is_cloned)
+    restored.notes.emplace_back(kCloneWarning);
+}
+
 }  // namespace
 
 Result<ArchiveRestore> restore_from_archive(const ArchiveSource& source,
@@ -428,6 +440,7 @@ Result<ArchiveRestore> restore_from_archive(const ArchiveSource& source, Archive
   }
   if (!restored) return std::unexpected(restored.error());
   TRY(check_successors(source, selection, *restored));
+  note_clone(source, selection, *restored);
   // A file whose schema cannot be read is not known to be empty.
   ArchiveRestore result{.database = *restored,
                         .history = restored->history,

@@ -119,13 +119,17 @@ WallTime oldest_time(const node::ArchiveHistory& history) {
   return oldest;
 }
 
+Result<bool> records_clone(const ArchiveSource& source, std::string_view cluster) {
+  const auto record = source.store.stat(source.prefix + node::cloned_mark(cluster));
+  if (record || record.error().code == Errc::not_found) return record.has_value();
+  return std::unexpected(record.error());
+}
+
 Status check_not_cloned(const ArchiveSource& source, std::string_view cluster,
                         std::string_view history) {
   if (history.size() > cluster.size() + 1) return {};
-  const std::string key = source.prefix + node::cloned_mark(cluster);
-  const auto record = source.store.stat(key);
-  if (!record && record.error().code == Errc::not_found) return {};
-  if (!record) return std::unexpected(record.error());
+  TRY_ASSIGN(const bool is_cloned, records_clone(source, cluster));
+  if (!is_cloned) return {};
   return fail(
       Errc::refused,
       fmt::format("two clusters with the ID {} ran at the same time, one on a copy of the other's "

@@ -59,8 +59,16 @@ std::vector<ClusterHistories> group_by_cluster(const std::vector<node::ArchiveHi
 node::ArchiveHistory merge_histories(const ClusterHistories& histories);
 WallTime oldest_time(const node::ArchiveHistory& history);
 
-// Errc::refused if two running clusters have had this ID (node/archive/clone_watch.h), unless
-// `history` is long enough to choose between their histories.
+// Whether two running clusters have had this ID (node/archive/clone_watch.h).
+Result<bool> records_clone(const ArchiveSource& source, std::string_view cluster);
+// What that means for each history of the cluster.
+inline constexpr std::string_view kCloneWarning =
+    "a copy of this cluster's disks has archived here too, so this history may hold the copy's "
+    "writes, and may not be restorable beyond the copy's start. See \"Copies of a cluster\" in the "
+    "manual";
+
+// Errc::refused if the archive records a clone, unless `history` is long enough to choose between
+// their histories.
 Status check_not_cloned(const ArchiveSource& source, std::string_view cluster,
                         std::string_view history);
 

@@ -181,8 +181,10 @@ class EventFinder final : public ReplayObserver {
              sql::is_mass_change(rows_lost(each), each.rows_before, query_.rows_min);
     };
     if (event.changes.empty() && event.bytes < query_.bytes_min &&
-        std::ranges::none_of(effect.tables, is_mass))
+        std::ranges::none_of(effect.tables, is_mass)) {
+      report_omitted(event.index, effect.tables);
       return {};
+    }
     std::ranges::sort(effect.tables, [](const TableChange& a, const TableChange& b) {
       return rows_lost(a) != rows_lost(b) ? rows_lost(a) > rows_lost(b) : a.table < b.table;
     });
@@ -196,6 +198,16 @@ class EventFinder final : public ReplayObserver {
   }
 
  private:
+  void report_omitted(LogIndex commit, const std::vector<TableChange>& tables) const {
+    std::uint64_t most = 0;
+    bool adds_rows = false;
+    for (const TableChange& change : tables) {
+      most = std::max(most, rows_lost(change));
+      adds_rows = adds_rows || change.rows_after > change.rows_before;
+    }
+    if (query_.on_omitted && (most > 0 || adds_rows)) query_.on_omitted(commit, most);
+  }
+
   // The newest untried base that can reach `done_`, or else the first after it.
   const node::ObjectName* next_base() {
     const node::ObjectName* best = nullptr;

@@ -20,6 +20,9 @@ struct EventQuery {
   std::optional<WallTime> until = {};
   std::uint64_t bytes_min = sql::kLargeChangeBytes;  // Of changed pages.
   std::uint64_t rows_min = sql::kLargeChangeRows;    // Added to one table, or lost from it.
+  // Is told of each commit that changes rows but is too small to be listed, with the most rows that
+  // it deleted or updated in one table.
+  std::function<void(LogIndex commit, std::uint64_t rows)> on_omitted = {};
 };
 
 struct ArchiveEvent {

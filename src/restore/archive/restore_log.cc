@@ -76,8 +76,8 @@ Result<node::ArchivedEntry> LogCursor::next() {
                             index_.value, history_.name));
   if (forked_ && *forked_ <= index_)
     return fail(Errc::corrupt,
-                fmt::format("history {} holds two different entries at index {}, so two copies "
-                            "of one cluster wrote to it: restore an earlier index",
+                fmt::format("two copies of one cluster wrote to history {}, which holds two "
+                            "different entries at index {} and is unusable from there on",
                             history_.name, index_.value));
   return std::move(found.mapped());
 }
