@@ -147,7 +147,10 @@ std::vector<std::string> results_in(const std::string& body) {
 
 void take_lack_of_room_for_failure(Answer& answer) {
   constexpr std::string_view kFull = "database or disk is full";
-  const bool lacked = answer.first_error.starts_with(kFull) || says(answer, kFull);
+  const bool lacked = answer.first_error.starts_with(kFull) ||
+                      std::ranges::any_of(answer.results, [&](const StatementAnswer& each) {
+                        return each.error.starts_with(kFull);
+                      });
   if (lacked && answer.outcome == check::Outcome::ok && excluded("writes that fail on a full disk"))
     answer.outcome = check::Outcome::fail;
 }

@@ -47,7 +47,7 @@ bool has_error(const sql::CommandResult& result, std::string_view text) {
   return result.error.starts_with(text) ||
          std::ranges::any_of(result.statements, [text](const sql::StatementResult& each) {
            const auto* error = std::get_if<sql::SqlError>(&each.outcome);
-           return error != nullptr && error->text == text;
+           return error != nullptr && error->text.starts_with(text);
          });
 }
 

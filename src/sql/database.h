@@ -178,6 +178,8 @@ struct DatabaseStatus {
   std::uint64_t wal_run_bytes = 0;    // of its largest committed run
   std::uint64_t temp_bytes = 0;       // in temporary files now
   std::uint64_t temp_bytes_most = 0;  // and at most since the start
+  std::uint32_t free_pages = 0;       // Those of `pages` that are on the freelist.
+  std::uint64_t space_refusals = 0;   // It grows whenever the disk quota refuses a write here.
 };
 
 // Consecutive pages of the database, and the committed state that they belong to.

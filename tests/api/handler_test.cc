@@ -187,7 +187,7 @@ TEST_F(HandlerTest, a_full_disk_refuses_writes_clearly) {
     script_.answers.push_back(fail(Errc::no_space, "the disk is full"));
     const auto response = post(path, R"(["A"])");
     EXPECT_EQ(response.status, 503u);
-    EXPECT_EQ(response.body, "disk is full: no writes until there is space\n");
+    EXPECT_TRUE(response.body.starts_with("disk is full: no writes until there is space; free"));
   }
   script_.answers.push_back(fail(Errc::no_space, "the disk is full"));
   EXPECT_EQ(get("/db/query?q=A&level=strong").status, 503u);

@@ -16,6 +16,7 @@
 #include "base/instruments.h"
 #include "node/archive/target.h"
 #include "node/common/lineage.h"
+#include "sql/space_errors.h"
 #include "storage/meta/at_rest.h"
 #include "wire/staged_file.h"
 
@@ -142,6 +143,9 @@ void AutoRestore::start_download() {
   CHECK(!download_ && !fetched_);
   env_.log.write(LogLevel::info, "restore",
                  "downloading the backup " + store_.describe(options_.key));
+  for (const node::NodeStatus status = node_->status(); const auto& peer : status.members)
+    if (peer.member.voter && peer.disk_free_bytes)
+      free_bytes_ = std::min(free_bytes_.value_or(UINT64_MAX), *peer.disk_free_bytes);
   download_ = std::make_unique<Download>();
   Download& download = *download_;
   download.began = download.logged_at = download.advanced_at = env_.clock.now();
@@ -209,13 +213,14 @@ void AutoRestore::start_empty(const Error& error) {
                     name));
     return finish();
   }
-  if (!options_.continue_on_failure || error.code == Errc::invalid) return stop_start(error.text);
+  if (!options_.continue_on_failure || error.code == Errc::invalid)
+    return stop_start(explain(error));
   node_->record_restore(true, {}, attached_->guard([this, name, error](const Status& recorded) {
     if (!recorded) return look_later();
     env_.log.write(LogLevel::error, "restore",
                    fmt::format("starting without the backup {} because \"continue_on_failure\" is "
                                "set: {}. This cluster will not upload over it",
-                               name, error.text));
+                               name, explain(error)));
     finish();
   }));
 }
@@ -340,13 +345,23 @@ void AutoRestore::loaded() {
 
 void AutoRestore::load_failed(const Load& load, const Error& error) {
   ++counts_.loads_failed;
-  if (error.code == Errc::invalid || error.code == Errc::no_space) return stop_start(error.text);
+  if (error.code == Errc::invalid || error.code == Errc::no_space)
+    return stop_start(explain(error));
   env_.log.write(LogLevel::warning, "restore",
                  "loading the backup was interrupted, and begins again if the database is still "
                  "empty: " +
                      error.text);
   node_->write(wire::encode_staged(wire::StagedDrop{load.name}),
                attached_->guard([this](const Result<node::Answer>&) { look_later(); }), gate_);
+}
+
+std::string AutoRestore::explain(const Error& error) const {
+  if (error.code != Errc::no_space && !error.text.contains(sql::kFullPrefix)) return error.text;
+  if (fetched_ && *fetched_)
+    return sql::restore_exceeds_free_space((*fetched_)->bytes, free_bytes_, options_.is_archive);
+  return fmt::format("{}. The download failed with: {}",
+                     sql::restore_exceeds_free_space({}, free_bytes_, options_.is_archive),
+                     error.text);
 }
 
 void AutoRestore::finish() {

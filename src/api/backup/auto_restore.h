@@ -96,6 +96,7 @@ class AutoRestore {
   void write_step(const std::shared_ptr<Load>& load);
   void loaded();
   void load_failed(const Load& load, const Error& error);
+  [[nodiscard]] std::string explain(const Error& error) const;
   void finish();
   void stop_start(const std::string& reason);
 
@@ -114,6 +115,7 @@ class AutoRestore {
   node::Node* node_ = nullptr;
   std::unique_ptr<Download> download_;
   std::optional<Result<FetchedBackup>> fetched_;
+  std::optional<std::uint64_t> free_bytes_;  // The least of any voter, before the download.
   std::uint64_t loads_begun_ = 0;
   RestoreCounts counts_;
   std::optional<node::Lifeline> attached_;

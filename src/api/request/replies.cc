@@ -8,7 +8,8 @@ namespace {
 constexpr std::string_view kJson = "application/json; charset=utf-8";
 constexpr std::string_view kLeadershipLost = "leadership lost while committing log";
 constexpr std::string_view kMayTakeEffect = "; it may or may not take effect";
-constexpr std::string_view kDiskFull = "disk is full: no writes until there is space";
+constexpr std::string_view kDiskFull =
+    "disk is full: no writes until there is space; free some on the leader's disk, or grow it";
 
 Verdict verdict(Verdict::Form form, std::string text) {
   return {.form = form, .text = std::move(text)};
@@ -63,7 +64,10 @@ Verdict verdict_on_write(const Error& error) {
     case Errc::out_of_service:
       return verdict(Verdict::Form::refusal, error.text);
     case Errc::no_space:
-      return verdict(Verdict::Form::refusal, std::string(kDiskFull));
+      return verdict(Verdict::Form::refusal,
+                     error.failed_in_execution
+                         ? "disk is full: " + error.text + ". Smaller writes may still work"
+                         : std::string(kDiskFull));
     case Errc::unknown:
       return verdict(Verdict::Form::envelope, std::string(kLeadershipLost));
     case Errc::invalid:

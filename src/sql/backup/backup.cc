@@ -99,7 +99,7 @@ BackupEnd write_vacuumed(Connection& connection, const PutPiece& put) {
 std::string own_error(Connection& connection, int code) {
   const int kind = code & 0xff;
   if (kind == SQLITE_INTERRUPT || kind == SQLITE_NOMEM || connection.is_fatal(code)) return "";
-  return sqlite3_errmsg(connection.handle());
+  return connection.error_message();
 }
 
 BackupEnd write_backup(Connection& connection, const wire::Statement& form, const Origin& origin,

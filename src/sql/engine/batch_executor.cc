@@ -8,6 +8,7 @@
 #include "base/instruments.h"
 #include "sql/large_change.h"
 #include "sql/long_result.h"
+#include "sql/space_errors.h"
 #include "sql/statistics/samples.h"
 #include "sql/stream/batched_statement.h"
 
@@ -83,9 +84,16 @@ BatchExecutor::BatchExecutor(DatabaseFiles& files, Shared& shared, AppliedPages&
   transactions_ = state.transactions;
 }
 
+void BatchExecutor::note_failure(Error& error) {
+  if (is_storage_failure(error)) shared_.fail(error);
+  if (error.code == Errc::no_space && !error.text.contains(kFullPrefix) &&
+      !error.text.contains("ulimit"))
+    error.text = write_lacks_temporary_space();
+}
+
 template <class Value>
 Result<Value> BatchExecutor::latched(Result<Value> result) {
-  if (!result && is_storage_failure(result.error())) shared_.fail(result.error());
+  if (!result) note_failure(result.error());
   return result;
 }
 

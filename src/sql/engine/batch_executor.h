@@ -59,6 +59,8 @@ class BatchExecutor final : public Executor {
   Status store_key(const std::string& command, std::uint64_t digest, const CommandResult& result);
   Result<StreamProgress> end_stream(StreamProgress progress, StreamEnd end);
   Result<SealedEntry> seal_next(LogIndex at);
+  // Records a final failure, and explains a lack of space.
+  void note_failure(Error& error);
   template <class Value>
   Result<Value> latched(Result<Value> result);
 

@@ -61,12 +61,10 @@ Result<StreamProgress> BatchExecutor::execute_stream(const StreamWork& work, Dem
   Result<StreamProgress> progress = run_stream(work, at, room);
   const bool is_interrupted = interruption_.asked();
   interruption_.end();
-  if (!progress && is_storage_failure(progress.error())) {
-    shared_.fail(progress.error());
-  } else if (is_interrupted) {
+  if (is_interrupted && (progress || !is_storage_failure(progress.error())))
     progress = fail(Errc::cancelled, "the statement was interrupted");
-  }
   if (!progress) {
+    note_failure(progress.error());
     holder_ = work.stream;
     abandon_stream();
   } else if (progress->writer != StreamProgress::Writer::held) {

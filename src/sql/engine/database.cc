@@ -56,7 +56,6 @@ class SqliteDatabase final : public Database {
   Status open_pages(const storage::DurableState& state, const WalContents& frames);
   Status check_hash(const storage::DurableState& state);
   void stand_at(const raft::Position& applied);
-  bool is_of_other_sqlite();
   [[nodiscard]] std::uint64_t hash(std::optional<std::uint64_t> page_sum) const;
 
   const DatabaseOptions options_;
@@ -108,6 +107,7 @@ DatabaseStatus SqliteDatabase::status() const {
   DatabaseStatus status = shared_.status();
   status.temp_bytes = files_.temp_space().bytes();
   status.temp_bytes_most = files_.temp_space().bytes_most();
+  status.space_refusals = files_.space_refusals();
   return status;
 }
 
@@ -212,10 +212,8 @@ Result<std::size_t> SqliteDatabase::apply(std::span<const raft::Entry> entries) 
   return count;
 }
 
-// A new database has version 0. If the page cannot be read, the next reader or writer reports that.
-bool SqliteDatabase::is_of_other_sqlite() {
-  Page first;
-  if (!pages_->read(1, first)) return false;
+// A new database has version 0.
+bool is_of_other_sqlite(const Page& first) {
   const std::uint32_t version = big32(first.data() + kSqliteVersionAt);
   return version != 0 && std::cmp_not_equal(version, sqlite3_libversion_number());
 }
@@ -227,15 +225,19 @@ void SqliteDatabase::stand_at(const raft::Position& applied) {
   shared_.state = pages_->state();
   const WalIndex wal = files_.wal_index();
   shared_.set_frames(wal.frames, wal.backfilled);
+  Page first;
+  // If the page cannot be read, the next reader or writer reports that.
+  if (!pages_->read(1, first)) first.fill(0);
   shared_.set_applied({.applied = applied_,
                        .hash = hash(shared_.state.hash),
                        .pages = shared_.state.pages,
                        .settled = shared_.settled.index,
                        .needs_all_pages = !shared_.state.hash,
-                       .is_of_other_sqlite = is_of_other_sqlite(),
+                       .is_of_other_sqlite = is_of_other_sqlite(first),
                        .durable = {},
                        .wal_file_bytes = wal_->file_bytes(),
-                       .wal_run_bytes = applier_->largest_run() * kFrameBytes});
+                       .wal_run_bytes = applier_->largest_run() * kFrameBytes,
+                       .free_pages = big32(first.data() + kFreePagesAt)});
 }
 
 Result<std::unique_ptr<Reader>> SqliteDatabase::new_reader() {

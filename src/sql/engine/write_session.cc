@@ -15,6 +15,8 @@ namespace lockstep::sql {
 namespace {
 
 constexpr std::size_t kJournalCopiedPages = 256;
+// If the database may grow by more pages, a large write meets the limit on changed pages first.
+constexpr std::uint32_t kNearQuotaPages = 1U << 18U;
 
 bool runs_statements(const wire::Command& command) {
   return command.kind == wire::CommandKind::execute || command.kind == wire::CommandKind::request;
@@ -118,6 +120,9 @@ Status WriteSession::prepare_for(const wire::Command& command, bool shares, cons
   // SQLite never sets its limit below the current size, so it is set again after a shrink.
   const std::uint32_t pages_max = std::max(room.pages_max, context_.overlay.pages());
   const std::uint32_t wanted = room.pages_max == 0 ? UINT32_MAX - 1 : pages_max;
+  // A replayed command of release 0.1.0 must store the same error as it did then.
+  connection_->set_near_quota(!command.has_old_seed &&
+                              wanted - context_.overlay.pages() < kNearQuotaPages);
   if (std::exchange(pages_max_, wanted) == wanted) return {};
   return connection_->exec(("PRAGMA max_page_count=" + std::to_string(wanted)).c_str());
 }

@@ -15,6 +15,7 @@
 #include "sql/pragmas.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/sandbox/schema_nesting.h"
+#include "sql/space_errors.h"
 
 namespace lockstep::sql {
 namespace {
@@ -284,7 +285,7 @@ Result<std::optional<std::string>> Connection::try_run(HostSql which) {
     return std::unexpected(std::move(error));
   }
   std::optional<std::string> text;
-  if (code != SQLITE_DONE) text = sqlite3_errmsg(db_);
+  if (code != SQLITE_DONE) text = error_message();
   sqlite3_reset(statement);
   // A savepoint makes full text tables write what they hold back, and that counts as their inserts,
   // which the client is not to see.
@@ -341,6 +342,14 @@ Status Connection::check_rolled_back() {
   return fail(Errc::busy, "server busy: the write failed and was undone; try again later");
 }
 
+std::string Connection::error_message() {
+  const bool is_full = (sqlite3_errcode(db_) & 0xff) == SQLITE_FULL;
+  if (is_full && role_ == Role::reader) return read_lacks_temporary_space();
+  if (!is_full || !is_near_quota_) return sqlite3_errmsg(db_);
+  files_.count_space_refusal();
+  return database_cannot_grow();
+}
+
 Error Connection::failure() {
   if (auto noted = files_.locks().failure()) return *noted;
   if (auto noted = vfs_.write_failure()) return *noted;
@@ -360,7 +369,7 @@ Error Connection::failure() {
   const Errc kind = code == SQLITE_FULL ? Errc::no_space
                     : corrupt           ? Errc::corrupt
                                         : code_of_sql_error();
-  return Error{kind, "SQLite: " + std::string(text)};
+  return Error{kind, "SQLite: " + error_message()};
 }
 
 }  // namespace lockstep::sql

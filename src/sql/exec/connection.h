@@ -133,6 +133,10 @@ class Connection {
   // Errc::io are final. A client can make our statements fail on an executor, so that reports
   // Errc::io only if a file has failed, and otherwise Errc::invalid.
   [[nodiscard]] Error failure();
+  // SQLite's last error message. A lack of space is explained, and counted if it refuses a write.
+  [[nodiscard]] std::string error_message();
+  // Whether a write can reach max_page_count. If not, SQLITE_FULL means that rowids are used up.
+  void set_near_quota(bool is_near) { is_near_quota_ = is_near; }
 
  private:
   Connection(DatabaseFiles& files, const DatabaseOptions& options, Role role,
@@ -148,6 +152,7 @@ class Connection {
   DatabaseFiles& files_;
   const Role role_;
   bool foreign_keys_ = false;
+  bool is_near_quota_ = false;
   const std::uint64_t step_limit_;
   const RequestLimits limits_;
   Vfs vfs_;

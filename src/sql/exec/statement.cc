@@ -271,7 +271,7 @@ std::string error_text(Connection& connection, int code) {
   if (code == SQLITE_TOOBIG) return sqlite3_errstr(code);
   if (sqlite3_errcode(connection.handle()) == SQLITE_OK && !connection.schema_pin().error().empty())
     return connection.schema_pin().error();
-  return sqlite3_errmsg(connection.handle());
+  return connection.error_message();
 }
 
 std::optional<std::size_t> append_row(sqlite3_stmt* statement, Rows& rows) {

@@ -14,6 +14,7 @@
 #include "sql/exec/own_tables.h"
 #include "sql/idempotency/dated_key.h"
 #include "sql/idempotency/key_errors.h"
+#include "sql/space_errors.h"
 #include "sql/util/row_values.h"
 #include "wire/joined_command.h"
 
@@ -228,7 +229,8 @@ Result<std::optional<CommandResult>> KeyedAnswers::refusal_for_room(const wire::
             : std::min(encode_answer(*answer).size(), kStoredResponseMax()) / 4000 + kSplitPages;
     if (pages + needed <= std::max(pages, pages_max) + std::stoull(free_pages)) return std::nullopt;
   }
-  return whole_error("database or disk is full: no room to remember the Idempotency-Key");
+  connection_.files().count_space_refusal();
+  return whole_error(outcome_cannot_be_stored());
 }
 
 Result<std::int64_t> KeyedAnswers::look_up(const wire::Command& command) {

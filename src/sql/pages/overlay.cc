@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "sql/space_errors.h"
 #include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
 
@@ -79,8 +80,10 @@ Status Overlay::write(std::uint64_t offset, std::string_view bytes) {
   note_zeroed(offset / kPageBytes + 1, bytes == bytes_of(kZeroPage));
   const std::uint64_t weight =
       (pages_written() - layer.zeroed) * kPageWeight + layer.zeroed * kZeroPageWeight;
-  if (pages_written_max_ != 0 && weight > pages_written_max_ * kPageWeight)
-    return fail(Errc::over_quota, "database or disk is full");
+  if (pages_written_max_ != 0 && weight > pages_written_max_ * kPageWeight) {
+    files_.count_space_refusal();
+    return fail(Errc::over_quota, write_exceeds_free_space(pages_written_max_));
+  }
   if (const std::uint64_t most = memory_bytes_max_ / kMemoryPerChangedPage; pages_written() > most)
     return fail(Errc::over_quota,
                 "the write changes more than " + std::to_string(most) + " pages (" +

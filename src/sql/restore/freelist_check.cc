@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sql/util/big_endian.h"
+#include "sql/util/file_header.h"
 #include "sql/util/row_values.h"
 
 namespace lockstep::sql {
@@ -33,7 +34,6 @@ std::string_view page_at(sqlite3_stmt* pages, std::uint32_t number) {
 // Marks the free pages ("Database File Format", 1.5). Returns false if the list is malformed.
 bool find_free_pages(sqlite3_stmt* pages, std::vector<bool>& is_free) {
   constexpr std::size_t kFirstTrunkAt = 32;
-  constexpr std::size_t kFreePagesAt = 36;
   constexpr std::size_t kLeavesAt = 8;
   const auto mark = [&is_free](std::uint32_t number) {
     if (number < 2 || number >= is_free.size() || is_free[number]) return false;

@@ -17,6 +17,7 @@
 #include "sql/restore/copy_rows.h"
 #include "sql/restore/foreign_schema.h"
 #include "sql/restore/script_loader.h"
+#include "sql/space_errors.h"
 #include "sql/util/big_endian.h"
 #include "sql/util/file_header.h"
 
@@ -115,6 +116,18 @@ Result<CommandResult> load_content(const LoadContext& context, RequestRunner& ru
   return replace_with(context, std::move(content), at);
 }
 
+// `bytes` is the size of the upload, which tells the space needed only if it is a SQLite file.
+void explain_lack_of_space(const LoadContext& context, std::uint64_t bytes, std::string& error) {
+  const std::size_t at = error.starts_with(kFileRefused) ? kFileRefused.size() : 0;
+  if (!std::string_view(error).substr(at).starts_with(kFullPrefix)) return;
+  const std::uint64_t pages_max = context.room.writes_max;
+  if (wire::load_form(context.command) == wire::LoadForm::file && pages_max != 0 &&
+      bytes > pages_max * kPageBytes)
+    error = error.substr(0, at) + load_exceeds_free_space(bytes, pages_max);
+  else if (error[at + kFullPrefix.size()] != ':')
+    error = error.substr(0, at) + database_cannot_grow() + error.substr(at + kFullPrefix.size());
+}
+
 }  // namespace
 
 std::optional<std::string> refused_file(std::string_view bytes) {
@@ -144,7 +157,9 @@ Result<CommandResult> load_database(const LoadContext& context, RequestRunner& r
   } else {
     return refusal("malformed command");
   }
+  TRY_ASSIGN(const std::uint64_t bytes, content->size());
   auto result = load_content(context, runner, std::move(content), at);
+  explain_lack_of_space(context, bytes, result ? result->error : result.error().text);
   if (result || result.error().code != Errc::invalid) return result;
   return load_error(std::string(kTextRefused) + result.error().text);
 }

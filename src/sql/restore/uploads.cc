@@ -5,6 +5,7 @@
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "sql/load_errors.h"
+#include "sql/space_errors.h"
 
 namespace lockstep::sql {
 namespace {
@@ -35,7 +36,7 @@ Result<CommandResult> Uploads::add(const wire::StagedPiece& piece, const wire::R
     uploads_.erase(found);
     if (written.error().code != Errc::no_space) return std::unexpected(std::move(written).error());
     return whole_error(
-        "database or disk is full: the nodes do not have enough free disk space for the file");
+        load_exceeds_free_space(piece.offset + bytes->size(), fits ? 0 : room.writes_max));
   }
   upload.bytes += bytes->size();
   upload.hash = hash64(*bytes, upload.hash);

@@ -57,6 +57,9 @@ class DatabaseFiles {
   [[nodiscard]] StateGuard& guard() { return guard_; }
   [[nodiscard]] TempSpace& temp_space() { return temp_space_; }
   [[nodiscard]] const TempSpace& temp_space() const { return temp_space_; }
+  // See DatabaseStatus::space_refusals. Any worker.
+  void count_space_refusal() { ++space_refusals_; }
+  [[nodiscard]] std::uint64_t space_refusals() const { return space_refusals_; }
   // The committed state of the WAL. Holder of the writer's gate, and before the first turn.
   [[nodiscard]] WalIndex wal_index();
 
@@ -69,6 +72,7 @@ class DatabaseFiles {
   LockTable locks_;
   StateGuard guard_;
   TempSpace temp_space_;
+  SharedWord<std::uint64_t> space_refusals_ = 0;
   PageSums page_sums_;
   FrameSums frame_sums_;
 };

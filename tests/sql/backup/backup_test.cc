@@ -11,6 +11,7 @@
 #include <string>
 #include <utility>
 
+#include "sql/space_errors.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
@@ -156,7 +157,8 @@ TEST_F(Backup, a_vacuum_that_fails_leaves_no_file) {
   for (std::uint64_t pages = 1; pages <= 4096; pages *= 16) {
     Rig small{{.temp_bytes_max = pages * 4096}};
     small.run({"CREATE TABLE t(v)", "INSERT INTO t VALUES(zeroblob(20000000))"});
-    EXPECT_EQ(show(small.reader->query(form("vacuum")).value()), "?!database or disk is full");
+    EXPECT_EQ(show(small.reader->query(form("vacuum")).value()),
+              "?!" + read_lacks_temporary_space());
     EXPECT_EQ(small.database->status().temp_bytes, 0U) << pages;
   }
 }
@@ -166,7 +168,7 @@ TEST_F(Backup, vacuum_says_why_there_is_none) {
   small.run({"CREATE TABLE t(v)", "INSERT INTO t VALUES(zeroblob(100000))"});
   const auto none = small.reader->query(form("vacuum"));
   ASSERT_TRUE(none);
-  EXPECT_EQ(show(*none), "?!database or disk is full");
+  EXPECT_EQ(show(*none), "?!" + read_lacks_temporary_space());
 }
 
 TEST_F(Backup, dumps_make_the_same_rows_anew) {

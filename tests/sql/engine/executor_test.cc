@@ -7,6 +7,7 @@
 
 #include "sim/world/instruments/run_instruments.h"
 #include "sim/world/swarm.h"
+#include "sql/space_errors.h"
 #include "tests/sql/support/pipeline.h"
 #include "tests/sql/support/support.h"
 #include "wire/page_entry.h"
@@ -190,7 +191,8 @@ TEST_F(Executing, a_request_beyond_the_quota_fails_alone) {
         commands.erase(commands.begin());
       }
     }
-    EXPECT_EQ(shown.at(2), "!database or disk is full");
+    EXPECT_EQ(shown.at(2),
+              "!" + (room.pages_max != 0 ? database_cannot_grow() : write_exceeds_free_space(40)));
     EXPECT_EQ(rows(), "c [] 2");
   }
   EXPECT_EQ(show(write(command({kLargeInsert}))), "(3,1)");

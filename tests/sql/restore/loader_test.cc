@@ -6,6 +6,7 @@
 
 #include <string>
 
+#include "sql/space_errors.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
@@ -111,7 +112,7 @@ TEST_F(Loader, a_file_grows_by_other_pages_no_further_than_there_is_room) {
       "printf('%01005d',x) FROM c");
   const auto pages = static_cast<std::uint32_t>(file.size() / 4096);
   EXPECT_EQ(load(file, {.room = {.pages_max = pages + 20}}),
-            "error: cannot load the file: database or disk is full");
+            "error: cannot load the file: " + database_cannot_grow());
   EXPECT_LT(rig.database->status().temp_bytes_most, 2 * (pages + 20) * 4096);
   EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
   EXPECT_EQ(load(file, {.room = {.pages_max = 5 * pages}}), "");

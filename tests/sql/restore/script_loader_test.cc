@@ -4,6 +4,7 @@
 #include <string>
 
 #include "sql/load_errors.h"
+#include "sql/space_errors.h"
 #include "tests/sql/support/support.h"
 #include "wire/staged_file.h"
 
@@ -108,7 +109,7 @@ TEST(ScriptLoader, a_dump_beyond_the_disk_quota_changes_nothing) {
   std::string dump = "CREATE TABLE t(v);";
   for (int i = 0; i < 100; ++i) dump += "INSERT INTO t VALUES(randomblob(4000));";
   EXPECT_EQ(load(rig, dump, wire::LoadForm::script, {.writes_max = 50}),
-            "!database or disk is full");
+            "!" + write_exceeds_free_space(50));
   EXPECT_EQ(rig.query({"SELECT * FROM t"}), "?!no such table: t");
   EXPECT_EQ(load(rig, dump), "(100,1)");
 }

@@ -77,7 +77,8 @@ TEST(Pragmas, max_page_count_does_not_lift_the_disk_quota) {
   const std::string shown =
       rig.run({"PRAGMA max_page_count=1000000", "INSERT INTO t VALUES(zeroblob(1000000))"},
               {.room = {.pages_max = 50}});
-  EXPECT_TRUE(shown.ends_with("!database or disk is full")) << shown;
+  EXPECT_TRUE(shown.contains("!database or disk is full: the write would make the database"))
+      << shown;
 }
 
 TEST(Pragmas, a_connection_setting_lasts_for_its_request_only) {

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "sql/space_errors.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
@@ -54,7 +55,7 @@ TEST(TempFiles, those_of_a_process_that_ended_are_removed) {
 TEST(TempFiles, a_read_that_wants_too_much_fails_alone) {
   Rig rig({.temp_bytes_max = 10 << 20});
   rig.run({"CREATE TABLE t(x)", "INSERT INTO t VALUES(1)"});
-  EXPECT_EQ(rig.query({kMuch}), "?!database or disk is full");
+  EXPECT_EQ(rig.query({kMuch}), "?!" + read_lacks_temporary_space());
   EXPECT_EQ(rig.query({"SELECT count(*) AS c FROM t"}), "c [] 1");
   EXPECT_EQ(rig.run({"INSERT INTO t VALUES(2)"}), "(2,1)");
 }
@@ -72,7 +73,7 @@ TEST(TempFiles, of_reads_are_only_so_many) {
   };
   Rig rig({.shared_temp_files = 2});
   for (int round = 0; round < 2; ++round) {
-    EXPECT_EQ(rig.query({with_tables(5)}), "?!database or disk is full");
+    EXPECT_EQ(rig.query({with_tables(5)}), "?!" + read_lacks_temporary_space());
     EXPECT_EQ(rig.query({with_tables(4)}), "c [] 1");
   }
 }
@@ -82,7 +83,7 @@ TEST(TempFiles, of_reads_leave_half_of_the_disk_to_writes) {
   ASSERT_EQ(rig.query({kMuch}).find('!'), std::string::npos);
   const std::uint64_t needed = rig.database->status().temp_bytes_most;
   rig.disk.set_capacity(needed * 2 / 3);  // It counts no file without a name.
-  EXPECT_EQ(rig.query({kMuch}), "?!database or disk is full");
+  EXPECT_EQ(rig.query({kMuch}), "?!" + read_lacks_temporary_space());
   rig.disk.set_capacity(needed * 3 / 2);
   EXPECT_EQ(rig.query({kMuch}).find('!'), std::string::npos);
 }
