@@ -44,6 +44,8 @@ NodeStatus Node::State::status() const {
   status.temp_bytes = of_database.temp_bytes;
   status.temp_bytes_most = of_database.temp_bytes_most;
   status.disk_full = log_full || database_full;
+  status.disk = room.status();
+  status.identity_warning = doorkeeper.identity_warning();
   status.removed = joiner.was_removed();
   status.was_member = joiner.was_member() || (readiness.caught_up() && joiner.is_settled());
   status.recovering = consensus.identity().is_recovering();

@@ -107,7 +107,11 @@ void write_storage(MetricsText& out, const node::NodeStatus& status) {
       status.snapshots);
   out.gauge("lockstep_disk_full",
             "1 while writes are refused because the disk is full, otherwise 0.",
-            std::uint64_t{status.disk_full ? 1u : 0u});
+            std::uint64_t{status.lacks_space() ? 1u : 0u});
+  out.gauge("lockstep_disk_needed_bytes",
+            "Size that the file system of the data directory needs for a restore or VACUUM of the "
+            "present database. 0 if it reports no size.",
+            status.disk.needed_bytes);
   out.gauge("lockstep_wal_bytes", "Size of the SQLite WAL.", status.wal_bytes);
   out.gauge("lockstep_temp_bytes", "Size of the temporary files of running statements.",
             status.temp_bytes);

@@ -133,6 +133,13 @@ struct PreferenceStatus {
   PreferencePause pause = {};
 };
 
+// See node/health/disk_alarm.h. A warning is empty while all is well.
+struct DiskStatus {
+  std::string full_warning;        // The disk quota refuses ordinary writes.
+  std::string capacity_warning;    // The disk is smaller than `needed_bytes`.
+  std::uint64_t needed_bytes = 0;  // The size of disk on which a restore fits. 0: unknown.
+};
+
 struct NodeStatus {
   NodeId self;
   std::string raft_addr;
@@ -176,6 +183,10 @@ struct NodeStatus {
   JoinCounts joins;
   LeaderChanges leader_changes;
   PreferenceStatus preference;
+  DiskStatus disk;
+  std::string identity_warning;  // Two running processes have the same node ID.
+
+  [[nodiscard]] bool lacks_space() const { return disk_full || !disk.full_warning.empty(); }
 };
 
 // How a node ends by itself.

@@ -9,6 +9,7 @@
 
 #include "base/bugs.h"
 #include "base/instruments.h"
+#include "sql/space_errors.h"
 
 namespace lockstep::node {
 namespace {
@@ -19,9 +20,6 @@ constexpr std::uint64_t kKeptBackMax = 192u << 20;
 constexpr std::uint64_t kKeptBackShare = 3;
 // So many pages an entry may change in any case: what is as short as most waits for room.
 constexpr std::uint64_t kWritesLeast = 64;
-// A changed page may be in the leader's temporary file, the log, the write-ahead file and the
-// database at once; and what follows before the next look needs some room too.
-constexpr std::uint64_t kCopiesOfPage = 5;
 constexpr std::uint64_t kFrameBytes = 4096 + 24;  // of a page in the write-ahead file
 constexpr std::uint64_t kHomeBytes = 4096 + 64;   // and in the database, with its sums
 
@@ -47,7 +45,7 @@ std::uint32_t of_quorum(std::vector<wire::Room>& rooms, std::uint32_t wire::Room
 
 std::optional<std::uint64_t> writable_bytes(wire::Room room) {
   if (room.writes_max == 0) return std::nullopt;
-  return room.writes_max * kCopiesOfPage * kFrameBytes;
+  return room.writes_max * sql::kCopiesOfPage * kFrameBytes;
 }
 
 Room::Room(env::Env env, NodeId self, const Consensus& consensus, const sql::Database& database,
@@ -81,6 +79,12 @@ void Room::look() {
         looking_ = false;
         own_ = {};
         if (found.space) weigh(*found.space, found.database);
+        alarm_.update({.database = found.database,
+                       .disk_bytes = found.space ? found.space->total_bytes : 0,
+                       .writable_bytes = writable_bytes(own_).value_or(0),
+                       .own = own_,
+                       .quorum = for_entry(0),
+                       .leads = consensus_.core().role() == raft::Role::leader});
       }));
 }
 
@@ -92,7 +96,7 @@ void Room::weigh(const env::Disk::Space& space, const sql::DatabaseStatus& datab
   const std::uint64_t kept_back = std::min(kKeptBackMax, space.total_bytes / kKeptBackShare);
   const std::uint64_t growth = less(writable, kept_back + database.wal_bytes);
   own_ = {.pages_max = clamp(database.pages + growth / (kFrameBytes + kHomeBytes)),
-          .writes_max = clamp(writable / kCopiesOfPage / kFrameBytes)};
+          .writes_max = clamp(writable / sql::kCopiesOfPage / kFrameBytes)};
 }
 
 wire::Room Room::for_entry(std::uint64_t pages) const {

@@ -22,6 +22,7 @@
 #include "node/common/lifeline.h"
 #include "node/common/ticker.h"
 #include "node/consensus/consensus.h"
+#include "node/health/disk_alarm.h"
 #include "node/membership/directory.h"
 #include "sql/database.h"
 #include "wire/command.h"
@@ -47,6 +48,7 @@ class Room {
   // them: an entry that only the rest of the cluster could not carry out is worth carrying out.
   // Entries that are on their way to the same room will write `pages`.
   [[nodiscard]] wire::Room for_entry(std::uint64_t pages) const;
+  [[nodiscard]] const DiskStatus& status() const { return alarm_.status(); }
 
  private:
   void look();
@@ -61,6 +63,7 @@ class Room {
   wire::Room own_;
   bool looking_ = false;
   mutable std::vector<wire::Room> voters_;  // for_entry()'s, which each write asks for
+  DiskAlarm alarm_{env_};
   Ticker ticker_;
   Lifeline life_;
 };

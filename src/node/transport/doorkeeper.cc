@@ -1,5 +1,7 @@
 #include "node/transport/doorkeeper.h"
 
+#include <fmt/format.h>
+
 #include <utility>
 #include <variant>
 
@@ -12,6 +14,9 @@ namespace {
 
 constexpr Tunable<Duration> kSayAgainAfter{"peer_warning_interval", seconds(60)};
 constexpr Tunable<std::size_t> kSaidMax{"peer_warning_subjects", 32};
+// A node that has only moved is ignored for 3 s (node/transport/addresses.cc).
+constexpr Duration kDuplicateAfter = seconds(5);
+constexpr Duration kDuplicateSilence = seconds(10);
 
 // The cluster version that an Append would put into the log, if it is above `supported`.
 std::optional<wire::ClusterVersion> raise_beyond(const wire::FrameBody& body,
@@ -100,11 +105,28 @@ std::optional<wire::Frame> Doorkeeper::admit(Result<wire::Frame> decoded, const 
 
 void Doorkeeper::turn_away_copy(const wire::Frame& frame, const std::string& kept) {
   ++counts_.copies;
+  const TimePoint now = env_.clock.now();
+  if (!duplicate_ || now - duplicate_->last >= kDuplicateSilence)
+    duplicate_ = {
+        .id = frame.from, .ignored = frame.reply_to, .kept = kept, .first = now, .last = now};
+  if (duplicate_->id == frame.from && duplicate_->ignored == frame.reply_to) duplicate_->last = now;
   say("copy of " + frame.from.value + frame.reply_to,
       "ignoring messages from " + sender_of(frame) + " because node " + frame.from.value +
           " is active at " + kept +
           ": either it has just moved, or two nodes have the same node ID (was a data directory "
           "copied?)");
+}
+
+std::string Doorkeeper::identity_warning() const {
+  if (!duplicate_ || env_.clock.now() - duplicate_->last >= kDuplicateSilence) return "";
+  if (duplicate_->last - duplicate_->first < kDuplicateAfter &&
+      !LOCKSTEP_BUG(moved_node_taken_for_copy))
+    return "";
+  return fmt::format(
+      "two processes claim to be node {}: the one at {} is the member now, and the one at {} is "
+      "ignored. One probably runs on a copy of the other's disk. Stop the copy now, because it "
+      "takes the real node's place whenever that node is down",
+      duplicate_->id.value, duplicate_->kept, duplicate_->ignored);
 }
 
 void Doorkeeper::turn_away_former(const wire::Frame& frame, const raft::Member& now) {

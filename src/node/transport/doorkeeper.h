@@ -69,13 +69,24 @@ class Doorkeeper {
   };
   [[nodiscard]] const std::optional<Claim>& claim() const { return claim_; }
   [[nodiscard]] const Counts& counts() const { return counts_; }
+  // Not empty while the messages of a second process with a member's ID keep arriving.
+  [[nodiscard]] std::string identity_warning() const;
 
  private:
+  struct Duplicate {
+    NodeId id;
+    std::string ignored;  // The address of each of the two processes.
+    std::string kept;
+    TimePoint first;  // When its messages were ignored.
+    TimePoint last;
+  };
+
   [[nodiscard]] bool is_own(const wire::Frame& frame, const Self& self) const;
   void say(const std::string& about, const std::string& text);
 
   env::Env env_;
   Counts counts_;
+  std::optional<Duplicate> duplicate_;  // Another one is reported once this one has stopped.
   std::optional<Claim> claim_;
   bool is_for_successor_ = false;
   std::map<std::string, TimePoint> said_;  // what was said when; bounded

@@ -209,6 +209,12 @@ class Safety(PageTest):
                    disks=[{"id": "1", "free_bytes": 1 << 40}, {"id": "3", "free_bytes": mib << 20}])
         expect("Free disk space", "bad", "Full", "node 2 is full",
                store={"node_id": "2", "disk_full": True})
+        expect("Free disk space", "bad", "Full", "^Node 2: .he disks of others",
+               store={"node_id": "2", "disk_full": True,
+                      "disk_full_warning": "the disks of others are full"})
+        expect("Free disk space", "warn", "900 MiB", "^Node 2: .row the disk",
+               disks=[{"id": "2", "free_bytes": 900 << 20}],
+               store={"node_id": "2", "disk_capacity_warning": "grow the disk"})
 
         # A leader of 0.2.0 reports less.
         expect("Last backup", "plain", "None known",

@@ -318,9 +318,25 @@ TEST_F(IdentityDrama, copy_of_a_member_is_not_heeded) {
   EXPECT_EQ(address(1), "n2:4002");
   EXPECT_EQ(status(0).turned_away.copies, 200u);
   EXPECT_TRUE(write(1, 1, 1)) << "n2 itself is where it was";
+  for (int i = 0; i < 100; ++i) speak(deposes);
+  EXPECT_TRUE(status(0).identity_warning.contains("the one at copy:4002 is ignored"));
+  world->run_for(seconds(11));
+  EXPECT_EQ(status(0).identity_warning, "");
   const BugOn bug(bug_named("copies_believed"));
   speak(deposes);
   EXPECT_GE(core(0).term(), Term{99});
+}
+
+TEST_F(IdentityDrama, node_that_moves_is_not_reported_as_a_copy) {
+  const auto warns = [this] {
+    begin(3);
+    hand_over_to(0);
+    world->move_machine(1, milliseconds(50));
+    return until([this] { return !status(0).identity_warning.empty(); }, seconds(15));
+  };
+  EXPECT_FALSE(warns());
+  const BugOn bug(bug_named("moved_node_taken_for_copy"));
+  EXPECT_TRUE(warns());
 }
 
 // A frame that was on its way to a node that was removed there is no claim on the one that comes

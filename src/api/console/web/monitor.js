@@ -82,12 +82,13 @@ export function findings() {
  */
 export function warnings() {
   if (!monitor.status) return [];
-  const {out_of_service: refusal, waits_for: wait, settings} = monitor.status.store;
+  const {out_of_service: refusal, waits_for: wait, identity_warning: duplicate, settings} = monitor.status.store;
   const members = monitor.responds ? monitor.members : [];
   // The lack of a majority also explains why the node waits, and why no leader answers.
   const lacksQuorum = members.length > 0 && spareVoters(members) < 0;
   const all = [
     {tone: 'bad', text: refusal && naming(ownId(), refusal)},
+    {tone: 'bad', text: duplicate && naming(ownId(), duplicate)},
     ...judgeMembers(members, ownId()),
     {tone: 'warn', text: !refusal && !lacksQuorum && wait && `Node ${ownId()} is waiting for ${wait}.`},
     {tone: 'warn', text: settings && settings.differs && naming(ownId(), settings.differs)},

@@ -138,7 +138,10 @@ export function freeDiskSpace(own, leader) {
 /** @param {any} own @param {any} leader */
 function judgeDisks(own, leader) {
   const disks = [...freeDiskSpace(own, leader)].sort(([, one], [, other]) => one - other);
-  const full = new Set([own, leader].filter(each => each && each.store.disk_full).map(each => each.store.node_id));
+  const stores = new Map([own, leader].filter(Boolean).map(({store}) => [store.node_id, store]));
+  const full = new Set([...stores.keys()].filter(id => stores.get(id).disk_full));
+  /** @param {string} id @param {string} key */
+  const warning = (id, key) => stores.get(id)[key] && `Node ${oneLine(id)}: ${sentence(stores.get(id)[key])}`;
   /** @param {import('./dom.js').Tone} tone */
   const shortOfSpace = tone => disks.filter(([id, bytes]) => !full.has(id) && toneOfDisk(bytes) === tone).map(
     ([id, bytes]) => `Node ${oneLine(id)} has only ${size(bytes)} of disk space left. Free some or grow the volume.`);
@@ -146,9 +149,9 @@ function judgeDisks(own, leader) {
   const [least, bytes] = full.size > 0 ? [[...full][0], 0] : disks[0];
   const rank = disks.length > 1 ? `, the least of ${disks.length} nodes` : '';
   return verdict(full.size > 0 ? 'Full' : size(bytes), [`On node ${oneLine(least)}${rank}`], {
-    bad: [...[...full].map(id => `The disk of node ${oneLine(id)} is full, so it refuses writes.`),
-      ...shortOfSpace('bad')],
-    warn: shortOfSpace('warn'),
+    bad: [...full].map(id => warning(id, 'disk_full_warning') ||
+      `The disk of node ${oneLine(id)} is full, so it refuses writes.`).concat(shortOfSpace('bad')),
+    warn: [...shortOfSpace('warn'), ...[...stores.keys()].map(id => warning(id, 'disk_capacity_warning'))],
   });
 }
 
