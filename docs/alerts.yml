@@ -5,9 +5,10 @@ groups:
   - name: lockstep
     rules:
       - alert: LockstepNoLeader
-        # This also fires when no node answers at all.
+        # This also fires when no node answers at all, or all pods were replaced and none has started.
+        # After you remove a cluster on purpose, silence it for a day.
         expr: |
-          count by (job, namespace) (up and on (job, namespace, instance) last_over_time(lockstep_info[1d]))
+          count by (job, namespace) (last_over_time(lockstep_info[1d]))
           unless on (job, namespace) (lockstep_raft_has_leader == 1 and lockstep_raft_voter == 1)
         for: 1m
         labels:
@@ -91,17 +92,29 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left"
           description: "Free some space or grow the volume before writes are refused."
 
+      - alert: LockstepDiskTooSmall
+        expr: lockstep_disk_needed_bytes > lockstep_disk_size_bytes
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} needs a disk of more than {{ $value | humanize1024 }}B to restore its database"
+          description: "A restore or VACUUM may not fit. Grow the volume, or shrink the database."
+
       - alert: LockstepDiskFull
         expr: lockstep_disk_full == 1
         for: 1m
         labels:
           severity: critical
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full"
-          description: "The node refuses writes. It continues by itself when space is free."
+          summary: "{{ $labels.instance }} refuses writes for lack of disk space"
+          description: "Grow the volumes, or delete rows in small batches. store.disks in GET /status has the free space of each node."
 
       - alert: LockstepCorruption
-        expr: increase(lockstep_repairs_total[1d]) > 0 or increase(lockstep_scrub_findings_total[1d]) > 0
+        # A new pod may repair its data before its first scrape, which the second line covers.
+        expr: |
+          increase(lockstep_repairs_total[1d]) > 0 or increase(lockstep_scrub_findings_total[1d]) > 0
+          or lockstep_repairs_total + lockstep_scrub_findings_total > 0 and lockstep_uptime_seconds < 86400
         labels:
           severity: warning
         annotations:
