@@ -13,6 +13,8 @@ namespace {
 
 constexpr std::string_view kEverybody = "*";
 constexpr std::size_t kNameBytesMax = 256;
+// rqlite 10.6 has these for requests that Lockstep lacks.
+constexpr std::string_view kIgnoredPermissions[] = {"promote", "demote", "cdc-hwm-update"};
 
 // The kinds of hashes that crypt(3) makes and that are still good for something, by their
 // beginning; and how long the hash itself is, behind the last `$`.
@@ -79,13 +81,18 @@ struct Entry {
   Permissions permissions;
 };
 
-Result<Permissions> parse_permissions(const boost::json::value& value) {
+Result<Permissions> parse_permissions(const boost::json::value& value,
+                                      std::set<std::string>& ignored) {
   const auto* list = value.if_array();
   if (list == nullptr) return bad(R"("perms" must be an array of names)");
   Permissions all;
   for (const auto& each : *list) {
     const auto* name = each.if_string();
     if (name == nullptr) return bad(R"("perms" must be an array of names)");
+    if (const std::string_view text = *name; std::ranges::count(kIgnoredPermissions, text) > 0) {
+      ignored.emplace(text);
+      continue;
+    }
     const auto permissions = permissions_named(*name);
     if (!permissions)
       return bad("unknown permission " + excerpt(*name) +
@@ -96,7 +103,7 @@ Result<Permissions> parse_permissions(const boost::json::value& value) {
 }
 
 // A misspelt member must not silently mean something else.
-Result<Entry> parse_entry(const boost::json::value& value) {
+Result<Entry> parse_entry(const boost::json::value& value, std::set<std::string>& ignored) {
   const auto* object = value.if_object();
   if (object == nullptr) return bad("must be an object");
   Entry entry;
@@ -106,7 +113,7 @@ Result<Entry> parse_entry(const boost::json::value& value) {
     } else if (key == "password" && member.is_string()) {
       entry.password = std::string(member.get_string());
     } else if (key == "perms") {
-      TRY_ASSIGN(entry.permissions, parse_permissions(member));
+      TRY_ASSIGN(entry.permissions, parse_permissions(member, ignored));
     } else if (key == "username" || key == "password") {
       return bad(excerpt(key) + " must be a string: put the value in double quotes");
     } else {
@@ -177,7 +184,7 @@ Result<Users> Users::parse(std::string_view json) {
   std::size_t number = 0;
   for (const auto& each : *list) {
     const std::string unnamed = "entry " + std::to_string(++number) + ": ";
-    auto entry = parse_entry(each);
+    auto entry = parse_entry(each, users.ignored_);
     if (!entry) return bad(unnamed + entry.error().text);
     if (const auto named = check_name(entry->name); !named)
       return bad(unnamed + named.error().text);

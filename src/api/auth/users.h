@@ -8,6 +8,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -49,10 +50,13 @@ class Users {
   [[nodiscard]] Permissions everybody() const { return everybody_; }
   [[nodiscard]] const User* find(std::string_view user) const;
   [[nodiscard]] const ByName& by_name() const { return by_name_; }  // without `*`
+  // The file's permissions that only rqlite has. They allow nothing.
+  [[nodiscard]] const std::set<std::string>& ignored() const { return ignored_; }
 
  private:
   ByName by_name_;
   Permissions everybody_;
+  std::set<std::string> ignored_;
   std::string any_hash_;  // "": nobody has one
 };
 

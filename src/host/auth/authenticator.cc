@@ -35,8 +35,12 @@ Result<api::Users> read_users(const std::string& path, const std::string& join_a
 }
 
 std::string summary(const std::string& path, const api::Users& users) {
+  std::string ignored;
+  for (const std::string& name : users.ignored())
+    ignored.append(ignored.empty() ? "; these permissions of rqlite have no effect: " : ", ")
+        .append(name);
   return path + ": " + std::to_string(users.by_name().size()) +
-         " users; allowed without credentials: " + api::names_of(users.everybody());
+         " users; allowed without credentials: " + api::names_of(users.everybody()) + ignored;
 }
 
 Verdict verdict(bool allowed) {

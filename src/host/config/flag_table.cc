@@ -370,6 +370,8 @@ std::vector<Flag> compatibility_flags() {
              set_compression, "true"),
       idle("raft-commit-timeout", "duration",
            "followers learn of a commit with the next heartbeat"),
+      idle("cdc-as", "user", "the progress of change data capture is replicated without a login"),
+      idle("http-pprof", "", "there are no Go profiles; use perf record -g -p PID"),
       idle("db-max-ro-conns", "number",
            "the number of read connections depends on the number of CPUs"),
       switched_off("raft-leader-lease-timeout"),
