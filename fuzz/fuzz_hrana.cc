@@ -59,7 +59,7 @@ void echo_batch(const hrana::Operation& batch, hrana::Endpoint endpoint,
   std::vector<hrana::StepOutcome> outcomes;
   body.begin_batch();
   for (const hrana::Step& step : batch.steps) {
-    hrana::ResultFormat format;
+    hrana::ResultFormat format{.is_plain = endpoint == hrana::Endpoint::root};
     if (endpoint == hrana::Endpoint::cursor) format.cursor_step = outcomes.size();
     const bool runs = step.condition.holds(outcomes, outcomes.size() % 2 == 0);
     body.add_step(runs ? std::optional<hrana::Rendered>(echo(step, format)) : std::nullopt);
@@ -142,8 +142,9 @@ std::string response_to(std::string_view request, hrana::Endpoint endpoint) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   const std::string_view request(reinterpret_cast<const char*>(data), size);
-  for (const hrana::Endpoint endpoint : {hrana::Endpoint::pipeline, hrana::Endpoint::cursor,
-                                         hrana::Endpoint::v1_execute, hrana::Endpoint::v1_batch})
+  for (const hrana::Endpoint endpoint :
+       {hrana::Endpoint::pipeline, hrana::Endpoint::cursor, hrana::Endpoint::v1_execute,
+        hrana::Endpoint::v1_batch, hrana::Endpoint::root})
     check_lines(response_to(request, endpoint));
   for (const char mark : {'a', 't'}) check_baton(mark, request);
   return 0;

@@ -199,6 +199,9 @@ Status check_namespace(const Request& request, const HandlerOptions& options) {
 
 void serve_at(Context& context, std::shared_ptr<const Destination>&& destination, Request&& request,
               Responder&& given, bool forwarded, std::optional<wire::AttemptId> attempt) {
+  if (const Route* own = route_for_method(destination->route, request.method);
+      own != destination->route)
+    destination = std::make_shared<const Destination>(Destination{own, destination->params});
   const auto& [route, params] = *destination;
   // The node that passed it on adds its own headers.
   Responder plain =
@@ -233,7 +236,7 @@ void serve(Context& context, Request&& request, Responder&& given, bool forwarde
     return serve_at(context, context.destinations.of(request.target), std::move(request),
                     std::move(given), forwarded, attempt);
   // The node may close before the worker has found the route, and then abandons the request.
-  if (is_hrana(request.target)) given = hrana::with_protocol_errors(std::move(given));
+  if (is_hrana(request)) given = hrana::with_protocol_errors(std::move(given));
   const auto target = std::make_shared<std::string>(std::move(request.target));
   work_then(
       context, true, [target] { return destination_of(*target); },

@@ -14,6 +14,7 @@
 #include "api/db/queued_writes.h"
 #include "api/db/statements.h"
 #include "api/hrana/endpoints.h"
+#include "api/hrana/pipeline.h"
 #include "api/request/identity.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
@@ -66,8 +67,10 @@ constexpr Route kRoutes[] = {
     {"/db/backup", false, "GET", false, backup, serve_backup, "backups", "remote_backups"},
     {"/db/load", false, "POST", true, load, serve_load, "loads", "remote_loads"},
     {"/db/sql", false, "GET POST", true, query, serve_sql},
+    {"/v1", true, "GET", false, {}, hrana::serve_version},
     {"/v2", true, "GET", false, {}, hrana::serve_version},
     {"/v3", true, "GET", false, {}, hrana::serve_version},
+    hrana_route(hrana::kRootStatementsRoute),
     hrana_route("/v1/execute"),
     hrana_route("/v1/batch"),
     hrana_route("/v2/pipeline"),
@@ -121,6 +124,11 @@ const Route* find_route(std::string_view path) {
   return nullptr;
 }
 
+const Route* route_for_method(const Route* route, std::string_view method) {
+  if (route == nullptr || route->serve != serve_root || method != "POST") return route;
+  return find_route(hrana::kRootStatementsRoute);
+}
+
 std::span<const Route> all_routes() {
   return kRoutes;
 }
@@ -138,8 +146,10 @@ bool is_hrana(const Route& route) {
   return route.serve == hrana::serve_pipeline;
 }
 
-bool is_hrana(std::string_view target) {
-  const Route* const route = find_route(target.substr(0, target.find('?')));
+bool is_hrana(const Request& request) {
+  const std::string_view target = request.target;
+  const Route* const route =
+      route_for_method(find_route(target.substr(0, target.find('?'))), request.method);
   return route != nullptr && is_hrana(*route);
 }
 
@@ -169,7 +179,7 @@ Rule rule_of(const Route& route, std::string_view method, const Params& params) 
 Rule rule_of(const Request& request) {
   const auto target = parse_target(request.target);
   if (!target || request.method == "OPTIONS") return {};
-  const Route* route = find_route(target->path);
+  const Route* route = route_for_method(find_route(target->path), request.method);
   if (route == nullptr) return {};
   // Parameters that say nothing open nothing.
   return rule_of(*route, request.method, parse_params(target->raw_query).value_or(Params{}));

@@ -75,6 +75,7 @@ const std::vector<Place> kPlaces{
     {"POST", "/settings?timeout=bad", {"leader-ops"}},
     {"GET", "/readyz?noleader", {}},
     {"GET", "/", {}},
+    {"POST", "/", {"query"}},
     {"GET", "/nowhere", {}},
     {"OPTIONS", "/db/execute", {}},
 };
@@ -113,8 +114,9 @@ TEST(Users, mixed_requests_need_both_permissions) {
 TEST(Users, every_endpoint_has_a_rule) {
   // These routes only redirect, or tell a libSQL client that the node is there and what it speaks.
   for (const Route& route : all_routes()) {
-    const bool is_public = route.path == "/" || route.path == "/v2" || route.path == "/v3" ||
-                           route.path == "/health" || route.path == "/version";
+    const bool is_public = route.path == "/" || route.path == "/v1" || route.path == "/v2" ||
+                           route.path == "/v3" || route.path == "/health" ||
+                           route.path == "/version";
     EXPECT_EQ(route.needs == Permissions{}, is_public) << route.path;
   }
 }

@@ -8,9 +8,9 @@
 
 namespace lockstep::api::hrana {
 
-// GET /v2 and GET /v3.
+// GET /v1, /v2 and /v3.
 void serve_version(Context& context, ExchangePtr exchange);
-// POST /v2/pipeline, /v3/pipeline and /v3/cursor.
+// Each route that has an Endpoint (api/hrana/pipeline.h).
 void serve_pipeline(Context& context, ExchangePtr exchange);
 
 // Responds to a forwarded request whose reply did not arrive. The outcome is unknown only if the

@@ -14,6 +14,9 @@ namespace {
 // libSQL's TypeScript client reads an error's code only if the type has no parameters.
 constexpr std::string_view kJsonMediaType = "application/json";
 
+// Up to release 0.5.0, a leader responds to POST / with this redirect to the console.
+constexpr unsigned kRootRedirect = 302;
+
 // By primary result code. A statement that fails without a code counts as SQLITE_ERROR.
 constexpr auto kSqliteCodeNames = std::to_array<std::string_view>(
     {"SQLITE_ERROR",    "SQLITE_ERROR",   "SQLITE_INTERNAL", "SQLITE_PERM",     "SQLITE_ABORT",
@@ -53,6 +56,7 @@ Failure failure_of_response(const Response& response) {
                      "permission; send Basic credentials or the bearer token USER:PASSWORD");
     case 403:
       return failure({kUnauthorized.name, 403}, text);
+    case kRootRedirect:
     case 404:
       return failure(kLeaderTooOld,
                      "the leader runs a version of Lockstep without this endpoint; "
@@ -146,7 +150,9 @@ Response error_response(const Failure& failure) {
 }
 
 Response in_protocol_form(Response response) {
-  if (response.status < 400 || response.status == kMisdirected) return response;
+  if ((response.status < 400 && response.status != kRootRedirect) ||
+      response.status == kMisdirected)
+    return response;
   const auto type = std::ranges::find(response.headers, std::string_view("Content-Type"),
                                       &Headers::value_type::first);
   if (type != response.headers.end() && type->second == kJsonMediaType) return response;

@@ -118,6 +118,13 @@ double real_of(std::string_view number) {
   return value == 0 ? sign * 0.0 : value;
 }
 
+Result<std::string> base64_member(Json object) {
+  TRY_ASSIGN(const Json base64, member(object, "base64", JsonType::string));
+  std::optional<std::string> bytes = from_lenient_base64(base64.text());
+  if (!bytes) return wrong("base64", "is not valid base64");
+  return std::move(*bytes);
+}
+
 Status read_argument(Json value, std::string_view name, wire::CommandWriter& writer) {
   TRY_ASSIGN(const ValueType type, type_of<ValueType>(value, kValueTypeNames));
   if (type == ValueType::null) {
@@ -134,11 +141,9 @@ Status read_argument(Json value, std::string_view name, wire::CommandWriter& wri
     TRY_ASSIGN(const Json text, member(value, "value", JsonType::string));
     writer.parameter(name, text.text());
   } else {
-    TRY_ASSIGN(const Json base64, member(value, "base64", JsonType::string));
-    const std::optional<std::string> bytes = from_lenient_base64(base64.text());
-    if (!bytes) return wrong("base64", "is not valid base64");
-    writer.parameter(name, type == ValueType::text ? wire::Value(std::string_view(*bytes))
-                                                   : wire::BlobBytes{*bytes});
+    TRY_ASSIGN(const std::string bytes, base64_member(value));
+    writer.parameter(name, type == ValueType::text ? wire::Value(std::string_view(bytes))
+                                                   : wire::BlobBytes{bytes});
   }
   return {};
 }
@@ -149,6 +154,57 @@ Status read_named_argument(Json argument, wire::CommandWriter& writer) {
     return wrong("name", "must not be empty or contain a zero byte");
   TRY_ASSIGN(const Json value, member(argument, "value", JsonType::object));
   return inside("value", read_argument(value, name.text(), writer));
+}
+
+// A value of POST / is plain JSON, but for a blob.
+Status read_plain_argument(Json value, std::string_view name, wire::CommandWriter& writer) {
+  if (value.type() == JsonType::null) {
+    writer.parameter(name, wire::Null{});
+  } else if (value.type() == JsonType::boolean) {
+    writer.parameter(name, std::int64_t{value.text() == "true" ? 1 : 0});
+  } else if (value.type() == JsonType::number) {
+    const std::optional<std::int64_t> integer = parse_integer(value.text());
+    writer.parameter(name, integer ? wire::Value(*integer) : real_of(value.text()));
+  } else if (value.type() == JsonType::string) {
+    writer.parameter(name, value.text());
+  } else if (value.type() == JsonType::object) {
+    TRY_ASSIGN(const std::string bytes, base64_member(value));
+    writer.parameter(name, wire::BlobBytes{bytes});
+  } else {
+    return wrong("", "must not be an array; send a vector or JSON as a string");
+  }
+  return {};
+}
+
+Status read_plain_arguments(Json statement, wire::CommandWriter& writer) {
+  const std::optional<Json> named = statement.find("params");
+  if (!named || named->type() != JsonType::object)
+    return for_each_in(statement, "params", false,
+                       [&](Json each) { return read_plain_argument(each, "", writer); });
+  for (Json at = named->begin(); at != named->end(); ++at) {
+    const std::string_view name = at.text();
+    if (name.empty() || name.contains('\0'))
+      return wrong("params", "a name must not be empty or contain a zero byte");
+    ++at;
+    TRY(inside("params", read_plain_argument(at, name, writer)));
+  }
+  return {};
+}
+
+// Closing the stream would roll back an open transaction, whose statements have reported success.
+Status check_ends_transaction(const std::vector<Step>& steps) {
+  bool is_open = false;
+  for (const Step& step : steps) {
+    const std::string_view text = wire::first_sql_of(step.command);
+    const std::string word = sql::first_word(text);
+    if (word == "begin" || word == "savepoint") is_open = true;
+    if (word == "commit" || word == "end" || (word == "rollback" && !sql::has_word(text, "to")))
+      is_open = false;
+  }
+  if (!is_open) return {};
+  return wrong("statements",
+               "a transaction must end with COMMIT or ROLLBACK in the same request; "
+               "use /v2/pipeline for one that spans requests");
 }
 
 class PipelineReader {
@@ -163,10 +219,15 @@ class PipelineReader {
     } else if (pipeline_.endpoint == Endpoint::v1_execute) {
       Operation& operation = pipeline_.operations.emplace_back(Operation::Kind::execute);
       TRY(read_statement(body, operation.steps.emplace_back()));
+    } else if (pipeline_.endpoint == Endpoint::root) {
+      std::vector<Step>& steps = pipeline_.operations.emplace_back(Operation::Kind::batch).steps;
+      TRY(for_each_in(body, "statements", true,
+                      [&](Json each) { return read_plain_step(each, steps); }));
+      TRY(check_ends_transaction(steps));
     } else {
       TRY(read_batch(body, pipeline_.operations.emplace_back(Operation::Kind::batch)));
     }
-    if (is_version_1(pipeline_.endpoint)) {
+    if (is_without_baton(pipeline_.endpoint)) {
       pipeline_.operations.emplace_back(Operation::Kind::close);
     } else {
       TRY_ASSIGN(const std::optional<Json> baton, optional_member(body, "baton", JsonType::string));
@@ -214,11 +275,15 @@ class PipelineReader {
 
   Result<std::string_view> read_text(Json object) {
     TRY_ASSIGN(const Json text, member(object, "sql", JsonType::string));
+    return checked_text(text, "sql");
+  }
+
+  Result<std::string_view> checked_text(Json text, std::string_view name) {
     if (text.text().contains('\0'))
-      return wrong("sql", "contains a zero byte; pass such a value as an argument");
+      return wrong(name, "contains a zero byte; pass such a value as an argument");
     TRY(within(text.text().size(), kStatementBytesMax(), "bytes of SQL"));
     if (const auto deep = sql::find_too_deep(text.text(), sql::kAdmittedNesting))
-      return wrong("sql", "is nested too deeply: " + deep->reason);
+      return wrong(name, "is nested too deeply: " + deep->reason);
     digest_.add(text.text());
     return text.text();
   }
@@ -255,6 +320,25 @@ class PipelineReader {
     TRY_ASSIGN(const std::optional<Json> wants_rows,
                optional_member(statement, "want_rows", JsonType::boolean));
     step.wants_rows = !wants_rows || wants_rows->text() == "true";
+    return finish_step(step, text, writer);
+  }
+
+  Status read_plain_step(Json statement, std::vector<Step>& steps) {
+    TRY(count_step());
+    const bool is_object = statement.type() == JsonType::object;
+    if (!is_object && statement.type() != JsonType::string)
+      return wrong("", "must be a string or an object");
+    TRY_ASSIGN(const Json query, is_object ? member(statement, "q", JsonType::string) : statement);
+    TRY_ASSIGN(const std::string_view text, checked_text(query, is_object ? "q" : ""));
+    wire::CommandWriter writer = writer_of(text);
+    if (is_object) TRY(read_plain_arguments(statement, writer));
+    const auto earlier = static_cast<std::uint32_t>(steps.size());
+    Step& step = steps.emplace_back();
+    if (earlier > 0) step.condition = {.kind = Condition::Kind::ok, .step = earlier - 1};
+    return finish_step(step, text, writer);
+  }
+
+  Status finish_step(Step& step, std::string_view text, wire::CommandWriter& writer) {
     step.command = writer.take();
     step.has_update_or_delete = is_update_or_delete(text);
     digest_.add(wire::digest_of(step.command));
@@ -335,6 +419,7 @@ bool Step::updates_or_deletes() const {
 }
 
 Endpoint endpoint_at(std::string_view path) {
+  if (path == kRootStatementsRoute) return Endpoint::root;
   if (path == "/v1/execute") return Endpoint::v1_execute;
   if (path == "/v1/batch") return Endpoint::v1_batch;
   return path == "/v3/cursor" ? Endpoint::cursor : Endpoint::pipeline;

@@ -1,5 +1,5 @@
-// The body of a request to /v2/pipeline, /v3/pipeline, /v3/cursor, /v1/execute or /v1/batch, parsed
-// and validated as a whole. Members that the protocol does not define are ignored. Pure; any
+// The body of a request to /v2/pipeline, /v3/pipeline, /v3/cursor, /v1/execute, /v1/batch or /,
+// parsed and validated as a whole. Members that the protocol does not define are ignored. Pure; any
 // thread.
 #pragma once
 
@@ -23,12 +23,16 @@ inline constexpr Tunable<std::size_t> kStepsMax{"hrana_steps_max", 250'000};
 inline constexpr Tunable<std::size_t> kConditionsMax{"hrana_conditions_max", 1'000'000};
 inline constexpr Tunable<std::size_t> kConditionDepthMax{"hrana_condition_depth_max", 64};
 
-// A request of version 1 has no baton. It becomes its one operation, followed by `close`.
-enum class Endpoint : std::uint8_t { pipeline, cursor, v1_execute, v1_batch };
+// A request of version 1 has no baton. It becomes its one operation, followed by `close`. So does
+// one to `root`, libSQL's API from before Hrana, whose statements become a batch that stops at its
+// first error.
+enum class Endpoint : std::uint8_t { pipeline, cursor, v1_execute, v1_batch, root };
+// It stands for the path of that route, also in metrics, because / has a route for other methods.
+inline constexpr std::string_view kRootStatementsRoute = "POST /";
 // Precondition: `path` is that of one of these routes.
 Endpoint endpoint_at(std::string_view path);
-constexpr bool is_version_1(Endpoint endpoint) {
-  return endpoint == Endpoint::v1_execute || endpoint == Endpoint::v1_batch;
+constexpr bool is_without_baton(Endpoint endpoint) {
+  return endpoint != Endpoint::pipeline && endpoint != Endpoint::cursor;
 }
 
 enum class StepOutcome : std::uint8_t { skipped, ok, error };

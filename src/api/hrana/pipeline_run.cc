@@ -215,7 +215,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
             .bytes_max = std::max(ResponseBudget::bytes_left(body_.size()), kShortResultBytes),
             .updates_or_deletes = step().updates_or_deletes(),
             .has_exact_text = options_.bytes,
-            .has_origins = options_.c_api};
+            .has_origins = options_.c_api,
+            .is_plain = pipeline_.endpoint == Endpoint::root};
   }
 
   // Nothing that follows the first part may replace the response, as the lookup of a key would. So

@@ -36,7 +36,8 @@ ResponseBody render_chain(const Pipeline& pipeline, const ClientOptions& options
   for (std::size_t i = 0; i < first.steps.size(); ++i) {
     ResultFormat format{.wants_rows = first.steps[i].wants_rows,
                         .updates_or_deletes = first.steps[i].updates_or_deletes(),
-                        .has_exact_text = options.bytes};
+                        .has_exact_text = options.bytes,
+                        .is_plain = pipeline.endpoint == Endpoint::root};
     if (pipeline.endpoint == Endpoint::cursor) format.cursor_step = i;
     std::optional<Rendered> result = render_stored(stored, i, format, options);
     is_batch ? body.add_step(std::move(result)) : body.add(first.kind, std::move(result).value());

@@ -31,7 +31,8 @@ std::string ok_prefix(Operation::Kind kind) {
 }  // namespace
 
 std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton) {
-  if (is_version_1(endpoint)) return "{";
+  if (endpoint == Endpoint::root) return "[";
+  if (is_without_baton(endpoint)) return "{";
   std::string head;
   head.reserve(kUsualBodyBytes);
   head += R"({"baton":)";
@@ -82,7 +83,7 @@ void ResponseBody::add_only_result(Rendered result) {
 
 void ResponseBody::add(Operation::Kind kind, Rendered result) {
   CHECK(!is_in_batch_);
-  if (is_version_1(endpoint_)) {
+  if (is_without_baton(endpoint_)) {
     if (kind == Operation::Kind::execute) add_only_result(std::move(result));
     return;
   }
@@ -111,7 +112,7 @@ void ResponseBody::begin_batch() {
   CHECK(!is_in_batch_);
   is_in_batch_ = true;
   steps_ = 0;
-  if (endpoint_ == Endpoint::cursor) return;
+  if (endpoint_ == Endpoint::cursor || endpoint_ == Endpoint::root) return;
   if (endpoint_ == Endpoint::pipeline) begin_result(ok_prefix(Operation::Kind::batch) + ",");
   results_.append(R"("result":{"step_results":[)");
 }
@@ -128,6 +129,11 @@ void ResponseBody::add_step(std::optional<Rendered> result) {
                       error_json(result->error()) + "}\n");
     return;
   }
+  if (endpoint_ == Endpoint::root) {
+    if (step > 0) results_.append(",");
+    if (has_failed) return results_.append(error_response(result->error()).body);
+    return results_.append(is_ok ? std::move(**result) : "null");
+  }
   if (step > 0) {
     results_.append(",");
     step_errors_.append(",");
@@ -140,6 +146,7 @@ void ResponseBody::end_batch() {
   CHECK(is_in_batch_);
   is_in_batch_ = false;
   if (endpoint_ == Endpoint::cursor) return;
+  if (endpoint_ == Endpoint::root) return results_.append("]");
   results_.append(R"(],"step_errors":[)");
   for (std::string& piece : step_errors_.all) results_.append(std::move(piece));
   step_errors_ = {};

@@ -27,29 +27,35 @@ std::size_t content_size(const sql::Cell& cell) {
   return 0;
 }
 
+void append_base64_member(std::string& out, std::string_view bytes) {
+  out += R"("base64":")";
+  append_base64(out, bytes);
+  while (out.back() == '=') out.pop_back();
+  out += '"';
+}
+
+// SQLite turns NaN into NULL.
+void append_real(std::string& out, double value) {
+  if (std::isfinite(value))
+    append_json_number(out, value);
+  else
+    out += value < 0 ? "-1e999" : "1e999";
+}
+
 struct ValueWriter {
   std::string& out;
   bool has_exact_text;
 
-  void add_base64(std::string_view bytes) const {
-    out += R"(,"base64":")";
-    append_base64(out, bytes);
-    while (out.back() == '=') out.pop_back();
-    out += '"';
-  }
+  void add_base64(std::string_view bytes) const { append_base64_member(out += ',', bytes); }
   void operator()(wire::Null) const { out += R"({"type":"null"})"; }
   void operator()(std::int64_t value) const {
     out += R"({"type":"integer","value":")";
     out += std::to_string(value);
     out += "\"}";
   }
-  // SQLite turns NaN into NULL.
   void operator()(double value) const {
     out += R"({"type":"float","value":)";
-    if (std::isfinite(value))
-      append_json_number(out, value);
-    else
-      out += value < 0 ? "-1e999" : "1e999";
+    append_real(out, value);
     out += '}';
   }
   void operator()(const std::string& value) const {
@@ -61,6 +67,24 @@ struct ValueWriter {
   void operator()(const sql::Bytes& value) const {
     out += R"({"type":"blob")";
     add_base64(value.value);
+    out += '}';
+  }
+};
+
+struct PlainValueWriter {
+  std::string& out;
+
+  void operator()(wire::Null) const { out += "null"; }
+  void operator()(std::int64_t value) const { out += std::to_string(value); }
+  // Only its spelling tells a float from an integer.
+  void operator()(double value) const {
+    const std::size_t begin = out.size();
+    append_real(out, value);
+    if (out.find_first_of(".e", begin) == std::string::npos) out += ".0";
+  }
+  void operator()(const std::string& value) const { append_json_string(out, value); }
+  void operator()(const sql::Bytes& value) const {
+    append_base64_member(out += '{', value.value);
     out += '}';
   }
 };
@@ -102,7 +126,10 @@ bool append_rows(std::string& out, const sql::Rows& rows, const ResultFormat& fo
     out += format.cursor_step ? R"({"type":"row","row":[)" : first == 0 ? "[" : ",[";
     for (const sql::Cell& cell : std::span(rows.cells).subspan(first, width)) {
       if (out.size() + content_size(cell) > format.bytes_max) return false;
-      std::visit(ValueWriter{out, format.has_exact_text}, cell);
+      if (format.is_plain)
+        std::visit(PlainValueWriter{out}, cell);
+      else
+        std::visit(ValueWriter{out, format.has_exact_text}, cell);
       out += ',';
     }
     out.back() = ']';
@@ -121,6 +148,19 @@ void append_counters(std::string& out, const sql::Counters& counters, const Resu
   out += std::to_string(counters.rows_affected);
   out += R"(,"last_insert_rowid":)";
   out += has_rowid ? '"' + std::to_string(counters.last_insert_id) + '"' : "null";
+}
+
+// DBeaver's driver takes `rows_written` for the number of changed rows.
+bool append_plain_result(std::string& out, const sql::StatementOutcome& outcome,
+                         const ResultFormat& format) {
+  const auto* const rows = std::get_if<sql::Rows>(&outcome.result.outcome);
+  out += R"({"results":{"columns":[)";
+  for (std::size_t i = 0; rows != nullptr && i < rows->columns.size(); ++i)
+    append_json_string(out += i == 0 ? "" : ",", rows->columns[i].name);
+  out += R"(],"rows":[)";
+  if (rows != nullptr && !append_rows(out, *rows, format)) return false;
+  out += R"(],"rows_written":)" + std::to_string(outcome.counters.rows_affected) + "}}";
+  return true;
 }
 
 void append_description(std::string& out, const sql::StatementDescription& description,
@@ -148,6 +188,8 @@ std::optional<std::string> render_result(const sql::StatementOutcome& outcome,
   out.reserve(kUsualResultBytes);
   if (outcome.description) {
     append_description(out, *outcome.description, format.has_origins);
+  } else if (format.is_plain) {
+    if (!append_plain_result(out, outcome, format)) return std::nullopt;
   } else {
     const auto* const rows = std::get_if<sql::Rows>(&outcome.result.outcome);
     const auto& step = format.cursor_step;

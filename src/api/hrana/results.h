@@ -21,6 +21,7 @@ struct ResultFormat {
   bool updates_or_deletes = false;  // The statement is an UPDATE or a DELETE.
   bool has_exact_text = false;
   bool has_origins = false;  // A description names the origin of each column, if that is known.
+  bool is_plain = false;     // The form of POST /, in which values are plain JSON.
 };
 
 // Returns a JSON array of the rows, and a line feed.

@@ -32,6 +32,8 @@ struct Route {
 
 // Null: 404.
 const Route* find_route(std::string_view path);
+// Returns `route`, unless its path has another route for this method, as / has for POST.
+const Route* route_for_method(const Route* route, std::string_view method);
 std::span<const Route> all_routes();
 // Its place in all_routes(); of null, their number.
 std::size_t number_of(const Route* route);
@@ -40,8 +42,8 @@ bool allows(const Route& route, std::string_view method);
 bool is_sql(const Route& route);
 // It runs statements on a stream, and its errors have the form of that protocol (api/hrana/).
 bool is_hrana(const Route& route);
-// The same for the route that a request target leads to, if there is one.
-bool is_hrana(std::string_view target);
+// The same for the route that a request leads to, if there is one.
+bool is_hrana(const Request& request);
 // What such a request needs its client to be allowed.
 Rule rule_of(const Route& route, std::string_view method, const Params& params);
 // The same; nothing if it leads nowhere.

@@ -338,7 +338,7 @@ void HttpSession::refuse(unsigned status, std::string_view text) {
   is_head_ = false;
   lingers_ = true;
   api::Response response = api::text_response(status, text);
-  if (api::is_hrana(connection_->parser.request().target))
+  if (api::is_hrana(connection_->parser.request()))
     response = api::hrana::in_protocol_form(std::move(response));
   connection_->parser.reset();
   answer(std::move(response));

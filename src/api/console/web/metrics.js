@@ -19,7 +19,9 @@
 const READS = ['/db/query'];
 const WRITES = ['/db/execute', '/db/request'];
 /** Hrana, the protocol of Lockstep's own clients and of libSQL's drivers. */
-const PIPELINES = ['/v1/execute', '/v1/batch', '/v2/pipeline', '/v3/pipeline', '/v3/cursor'];
+const PIPELINES = [
+  'POST /', '/v1/execute', '/v1/batch', '/v2/pipeline', '/v3/pipeline', '/v3/cursor',
+];
 const ENDPOINTS = [...READS, ...WRITES, ...PIPELINES];
 const BUCKET = /^lockstep_http_request_seconds_bucket\{endpoint="(.*)",le="(.*)"\}$/;
 
