@@ -117,6 +117,9 @@ add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 # One that other programs have their own of, one with `using enum`, and one that tests link with a fake node.
 set_source_files_properties(src/host/os/hardware.cc src/api/routes.cc src/node/read/read_session.cc
                             PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# Without contraction, the blobs and distances of vectors have the same bits on every processor.
+set_source_files_properties(src/sql/vectors/blob.cc src/sql/vectors/distance.cc
+                            PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON COMPILE_OPTIONS -ffp-contract=off)
 
 # One library per folder and floor. Each exists twice: as it runs in production, and for simulation with the
 # switchable bugs and rare-path points compiled in (suffix _sim). See docs/internals/architecture.md.

@@ -60,5 +60,7 @@
  "the statement statistics omit the time for which an idle transaction holds the writer"},
 {"statistics_show_quoted_values", "the statement statistics show a string in double quotes"},
 {"statistics_unbounded", "the statement statistics never evict an entry"},
+{"search_swallows_interrupt", "a vector search that is interrupted returns the rows found so far"},
+{"search_ignores_where", "a vector search ignores the WHERE clause of a partial index"},
 {"old_schema_kept", "a reader prepares and describes statements with the schema that it last saw"},
 {"stream_settings_leak", "the PRAGMAs of a stream stay set for the next user of the connection"},

@@ -20,6 +20,7 @@ class Call {
       : context_(context), arguments_(arguments) {}
 
   [[nodiscard]] sqlite3_context* context() const { return context_; }
+  [[nodiscard]] sqlite3_value* value(int index) const { return arguments_[index]; }
   [[nodiscard]] int type(int index) const { return sqlite3_value_type(arguments_[index]); }
   // The bytes of a blob, or else UTF-8. A REAL is written as Python writes it, so the connection's
   // number of digits has no effect. The view lasts as long as the call.

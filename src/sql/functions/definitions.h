@@ -15,6 +15,8 @@ struct Scalar {
   Status (*run)(Call& call);
   // How many of the last arguments may be NULL. If any other is, the result is NULL.
   int nullable = 0;
+  // Otherwise the bytes of all arguments are charged to the statement before each call.
+  bool charges_itself = false;
 };
 
 std::span<const Scalar> date_functions();
@@ -22,6 +24,7 @@ std::span<const Scalar> duration_functions();
 std::span<const Scalar> number_functions();
 std::span<const Scalar> text_functions();
 std::span<const Scalar> regexp_functions();
+std::span<const Scalar> vector_functions();
 
 using Callback = void (*)(sqlite3_context* context, int count, sqlite3_value** arguments);
 

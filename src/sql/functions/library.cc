@@ -11,6 +11,7 @@
 #include "sql/functions/definitions.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/sandbox/functions.h"
+#include "sql/vectors/top_k.h"
 
 namespace lockstep::sql {
 namespace {
@@ -34,7 +35,7 @@ void call_scalar(sqlite3_context* context, int count, sqlite3_value** arguments)
     if (type == SQLITE_TEXT || type == SQLITE_BLOB)
       bytes += static_cast<std::uint64_t>(sqlite3_value_bytes(arguments[i]));
   }
-  if (!charge(context, bytes)) return;
+  if (!function.charges_itself && !charge(context, bytes)) return;
   functions::Call call(context, arguments);
   if (const Status done = function.run(call); !done)
     functions::report_error(context, function.name, done.error().text);
@@ -46,6 +47,12 @@ void refuse_aggregate(sqlite3_context* context, int count, sqlite3_value** /*arg
       static_cast<const functions::Aggregate*>(sqlite3_user_data(context))->name;
   if (check_argument_count(context, name, count, 1))
     functions::report_error(context, name, "an extension defines this name with other arguments");
+}
+
+// The key of a vector index is always NULL (sql/vectors/search.h). SQLite also computes it to
+// delete a row, so it must never fail.
+void mark_vector_index(sqlite3_context* context, int /*count*/, sqlite3_value** /*arguments*/) {
+  sqlite3_result_null(context);
 }
 
 int define_fallback(sqlite3* db, const char* name, int flags, void* data,
@@ -71,7 +78,7 @@ int define_aggregate(sqlite3* db, const functions::Aggregate& function) {
 int install_library(sqlite3* db) {
   using namespace functions;
   for (const auto group : {date_functions(), duration_functions(), number_functions(),
-                           text_functions(), regexp_functions()}) {
+                           text_functions(), regexp_functions(), vector_functions()}) {
     for (const Scalar& function : group) {
       const int code = define_fallback(db, function.name, kPureFlags,
                                        const_cast<Scalar*>(&function), &call_scalar);
@@ -87,7 +94,9 @@ int install_library(sqlite3* db) {
   }
   for (const Aggregate& function : aggregates())
     if (const int code = define_aggregate(db, function); code != SQLITE_OK) return code;
-  return SQLITE_OK;
+  const int code =
+      define_fallback(db, "libsql_vector_idx", kPureFlags, nullptr, &mark_vector_index);
+  return code == SQLITE_OK ? vectors::install_top_k(db) : code;
 }
 
 int install_random_functions(sqlite3* db, FunctionState& state) {

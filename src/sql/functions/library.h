@@ -1,7 +1,7 @@
 // The SQL functions that Lockstep adds to SQLite's own (docs/reference/sql-functions.md). They have
-// the names and the results of those that Django defines for SQLite. Apart from rand() and the
-// UUIDs, a result depends on the arguments alone. Each call is bounded as sql/sandbox/bounded.h
-// describes.
+// the names and the results of those that Django defines for SQLite, or libSQL for vectors. Apart
+// from rand() and the UUIDs, a result depends on the arguments alone. Each call is bounded as
+// sql/sandbox/bounded.h describes.
 #pragma once
 
 #include <vector>

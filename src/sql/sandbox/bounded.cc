@@ -65,11 +65,15 @@ int bound_connection(sqlite3* db, StepBudget& budget) {
   return lockstep_sqlite3_has_internals != 0 ? bound_modules(db) : SQLITE_OK;
 }
 
-bool charge(sqlite3_context* context, std::uint64_t bytes) {
+bool charge(sqlite3* db, std::uint64_t bytes) {
   if (bytes < kFewBytes) return true;
-  void* const found = sqlite3_get_clientdata(sqlite3_context_db_handle(context), kBudgetName);
+  void* const found = sqlite3_get_clientdata(db, kBudgetName);
   if (found == nullptr) return true;  // no connection of ours
-  if (static_cast<StepBudget*>(found)->charge(bytes / kBytesPerStep)) return true;
+  return static_cast<StepBudget*>(found)->charge(bytes / kBytesPerStep);
+}
+
+bool charge(sqlite3_context* context, std::uint64_t bytes) {
+  if (bytes < kFewBytes || charge(sqlite3_context_db_handle(context), bytes)) return true;
   sqlite3_result_error_code(context, SQLITE_INTERRUPT);
   return false;
 }

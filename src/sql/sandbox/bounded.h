@@ -41,5 +41,7 @@ int bound_connection(sqlite3* db, StepBudget& budget);
 // False: the statement is to end, and the context says so.
 inline constexpr std::uint64_t kFewBytes = 256;
 bool charge(sqlite3_context* context, std::uint64_t bytes);
+// The same for a virtual table, which must return SQLITE_INTERRUPT if this returns false.
+bool charge(sqlite3* db, std::uint64_t bytes);
 
 }  // namespace lockstep::sql
