@@ -5,6 +5,7 @@
 #include "sim/features/sql/repeating_client.h"
 #include "sim/features/sql/replay.h"
 #include "sim/features/sql/response_check.h"
+#include "sim/features/sql/vector_client.h"
 #include "sim/machine/util/draws.h"
 #include "sim/world/life/transaction_settings.h"
 #include "sim/world/settings.h"
@@ -120,6 +121,11 @@ Feature sql_feature() {
                 Rng(seed).derive("repeated requests").chance(1, 3);
        },
        start_repeating_client},
+      {"vector_searches",
+       [](std::uint64_t seed, const Swarm& swarm) {
+         return swarm.generated_programs && Rng(seed).derive("uses vector indexes").chance(1, 4);
+       },
+       start_vector_client},
   };
   feature.attach = watch_responses;
   feature.check = judge_replay;

@@ -1,0 +1,100 @@
+#include "sim/features/sql/vector_sql.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "sim/machine/util/draws.h"
+
+namespace lockstep::sim {
+
+VectorTable::VectorTable(std::string name, Rng rng)
+    : name_(std::move(name)),
+      rng_(rng),
+      type_(one_of<const char*>(rng_, {"32", "32", "32", "64", "16", "b16", "8", "1bit"})),
+      size_(one_of<std::size_t>(rng_, {3, 3, 16, 37})),
+      is_l2_(type_ != "1bit" && rng_.chance(1, 2)),
+      has_rowid_(rng_.chance(3, 4)),
+      condition_(one_of<const char*>(rng_, {"", "", "id % 3 > 0", "x < y OR z = 0"})) {}
+
+std::vector<std::string> VectorTable::schema() const {
+  return {
+      "CREATE TABLE IF NOT EXISTS vec_found(id INTEGER PRIMARY KEY, ids)",
+      fmt::format("CREATE TABLE IF NOT EXISTS {}(id INTEGER PRIMARY KEY, x, y, z, is_wrong, "
+                  "v F{}_BLOB({})){}",
+                  name_, type_, size_, has_rowid_ ? "" : " WITHOUT ROWID"),
+      fmt::format("CREATE INDEX IF NOT EXISTS {0}_idx ON {0}(libsql_vector_idx(v{1})){2}{3}", name_,
+                  is_l2_ ? ", 'metric=l2'" : "", condition_.empty() ? "" : " WHERE ", condition_)};
+}
+
+// The few values give duplicates and ties.
+VectorTable::Point VectorTable::point() {
+  if (rng_.chance(1, 12)) return {};
+  const auto draw = [this] { return static_cast<int>(rng_.below(5)) - 2; };
+  return {draw(), draw(), draw()};
+}
+
+std::string VectorTable::vector_at(Point at, std::size_t size) {
+  std::string text = fmt::format("'[{}, {}, {}", at.x, at.y, at.z);
+  for (std::size_t i = 3; i < size; ++i) text += ",0";
+  text += "]'";
+  return type_ == "32" && rng_.chance(1, 4) ? text : fmt::format("vector{}({})", type_, text);
+}
+
+std::string VectorTable::row() {
+  const Point at = point();
+  const bool is_wrong = rng_.chance(1, 300);
+  std::string value = vector_at(at, is_wrong ? size_ + 1 : size_);
+  if (is_wrong && rng_.chance(1, 2))
+    value = one_of<const char*>(rng_, {"'[1,'", "7", "x'0102'", "x''"});
+  else if (!is_wrong && rng_.chance(1, 8))
+    value = "NULL";
+  return fmt::format("({}, {}, {}, {}, {}, {})", rng_.between(1, 200), at.x, at.y, at.z, is_wrong,
+                     value);
+}
+
+std::string VectorTable::write() {
+  if (rng_.chance(1, 3)) {
+    const std::string rows = fmt::format("WHERE is_wrong OR id % 9 = {}", rng_.below(9));
+    if (rng_.chance(1, 2)) return fmt::format("DELETE FROM {} {}", name_, rows);
+    const Point at = point();
+    return fmt::format("UPDATE {} SET x = {}, y = {}, z = {}, is_wrong = 0, v = {} {}", name_, at.x,
+                       at.y, at.z, vector_at(at, size_), rows);
+  }
+  std::string text = fmt::format("REPLACE INTO {} VALUES {}", name_, row());
+  for (std::uint64_t rows = rng_.between(20, 80); rows > 0; --rows) text.append(", ").append(row());
+  return text;
+}
+
+// Integers give the order wherever rounding cannot change it. Otherwise the scalar functions do,
+// which tests/e2e/transactions/vectors_test compares with libSQL's.
+std::string VectorTable::distance_to(Point at, const std::string& query) const {
+  if (type_ == "1bit")
+    return fmt::format("((x > 0) <> {}) + ((y > 0) <> {}) + ((z > 0) <> {})", at.x > 0, at.y > 0,
+                       at.z > 0);
+  if (is_l2_ && type_ != "8")
+    return fmt::format("(x - {0}) * (x - {0}) + (y - {1}) * (y - {1}) + (z - {2}) * (z - {2})",
+                       at.x, at.y, at.z);
+  return fmt::format("vector_distance_{}(v, {})", is_l2_ ? "l2" : "cos", query);
+}
+
+VectorTable::Search VectorTable::search() {
+  const Point at = point();
+  const std::string query = vector_at(at, size_);
+  const int k = one_of(rng_, {0, 1, 3, 3, 10, 1'000});
+  const std::string rows =
+      fmt::format("{} WHERE ({})", name_, condition_.empty() ? "1" : condition_);
+  std::string found =
+      fmt::format("json_group_array(s.id) FROM vector_top_k('{}_idx', {}, {}) s", name_, query, k);
+  if (rng_.chance(1, 2))
+    found += fmt::format(" JOIN {} t ON t.id = s.{}", name_, rng_.chance(1, 2) ? "id" : "rowid");
+  return {.wrong_rows =
+              fmt::format("SELECT json_group_array(id ORDER BY id) FROM {} AND is_wrong", rows),
+          .expected = fmt::format("SELECT json_group_array(id) FROM (SELECT id FROM {} AND NOT "
+                                  "is_wrong AND v IS NOT NULL ORDER BY {} NULLS LAST, id LIMIT {})",
+                                  rows, distance_to(at, query), k),
+          .read = "SELECT " + found,
+          .write = fmt::format("REPLACE INTO vec_found SELECT 1, {} RETURNING ids", found)};
+}
+
+}  // namespace lockstep::sim
