@@ -140,6 +140,8 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   }
 
   void send(std::string target, std::string body, Then then) {
+    // After a lost reply, a follower would otherwise wait for the leader longer than the run lasts.
+    target += target.contains('?') ? "&timeout=5s" : "?timeout=5s";
     auto done = [self = shared_from_this(), then = std::move(then)](const Exchange& exchange) {
       if (exchange.fate == Fate::answered && exchange.response.status == 200)
         then(JsonCheck(exchange.response.body));
