@@ -120,8 +120,7 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   static bool names_wrong_row(const Seen& seen) {
     const JsonCheck ids(seen.wrong_rows);
     for (std::size_t i = 0; i < ids.size(""); ++i)
-      if (seen.error.contains(fmt::format("row with id {}:", ids.at(fmt::format("/{}", i)))))
-        return true;
+      if (seen.error.contains(fmt::format(" = {}:", ids.at(fmt::format("/{}", i))))) return true;
     return false;
   }
 

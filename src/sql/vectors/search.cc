@@ -30,6 +30,7 @@ struct Scan {
   bool has_rowid = true;  // Otherwise the rows come in the order of their ids.
   Shape shape;
   Metric metric = Metric::cosine;
+  std::string table, id;  // As SQL names them.
 };
 
 std::unexpected<SearchError> nested_error(sqlite3* db, int code) {
@@ -112,7 +113,7 @@ Searched<Scan> prepare_scan(sqlite3* db, std::string_view index) {
                                           kElementsMax));
   if (const Status known = check_metric(shape->type, text->metric); !known)
     return wrong_index(index, known.error().text);
-  return Scan{std::move(rows), key.empty(), *shape, text->metric};
+  return Scan{std::move(rows), key.empty(), *shape, text->metric, table, id};
 }
 
 // The id of the current row, for a message.
@@ -144,7 +145,8 @@ Searched<void> run_scan(sqlite3* db, const Scan& scan, const Vector& query, Near
     const Result<Vector> vector = vector_of(value, storage);
     // libSQL would have refused this row. Skipping it would hide it for ever.
     if (!vector || vector->shape != scan.shape)
-      return search_refused(fmt::format("correct or delete the row with id {}: {}", id_text(rows),
+      return search_refused(fmt::format("correct or delete the row of {} with {} = {}: {}",
+                                        scan.table, scan.id, id_text(rows),
                                         mismatch_of(vector, scan.shape)));
     if (!nearest.offer({.distance = distance_between(query, *vector, scan.metric, instructions),
                         .number = scan.has_rowid ? sqlite3_column_int64(rows, 0) : position,

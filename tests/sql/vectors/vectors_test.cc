@@ -166,7 +166,7 @@ TEST_F(Vectors, wrong_arguments_and_definitions_are_errors) {
 TEST_F(Vectors, a_wrong_row_is_named_and_can_be_deleted) {
   for (const std::string value : {"vector('[1]')", "'soon'", "5", "x''"}) {
     write({"INSERT INTO docs VALUES('g',1," + value + ")"});
-    expect_error(top("'cos','[1,0]',1"), "the row with id 7:");
+    expect_error(top("'cos','[1,0]',1"), "the row of \"docs\" with rowid = 7:");
     write({"DELETE FROM docs WHERE name = 'g'"});
     EXPECT_EQ(top("'cos','[1,0]',1"), "5");
   }
