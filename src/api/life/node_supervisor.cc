@@ -33,7 +33,7 @@ constexpr unsigned kCountedJoinAttemptsMax = 100'000;
 std::string repair_advice(env::Disk& disk, const Error& damage) {
   const std::string alone =
       "no other node has this data: restore a backup, or salvage what can still be read (see "
-      "docs/operations/backup.md)";
+      "docs/operations/forced-recovery.md)";
   const auto known = storage::known_members(disk);
   if (known && known->members.size() == 1) return "; " + alone;
   if (damage.text.contains(storage::kWayOut)) return "";
