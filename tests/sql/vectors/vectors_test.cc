@@ -110,7 +110,7 @@ TEST_F(Vectors, a_table_without_rowid_gives_its_key) {
   EXPECT_EQ(top("'i',vector16('[2]'),3"), "7 / 'a' / 'B'");
   EXPECT_EQ(rows("SELECT rowid FROM vector_top_k('i',vector16('[2]'),1)"), "7");
   write({"INSERT INTO w VALUES('[1]',x'ff')"});
-  expect_error(top("'i',vector16('[2]'),3"), "id x'ff': types are different");
+  expect_error(top("'i',vector16('[2]'),3"), "\"k\" = x'ff': types are different");
 }
 
 TEST_F(Vectors, a_join_keeps_the_order_of_the_search) {
