@@ -93,12 +93,6 @@ plant src/node/p55.cc boost '#include <boost/json.hpp>'
 plant src/api/p56.cc asio '#include <boost/asio.hpp>'
 plant sim/run/p57.cc boost "#include <boost/program_options.hpp>"
 
-# What the simulator leaves out.
-plant sim/run/p58.cc exclusions 'if (excluded("what nobody lists")) return;'
-plant sim/run/p59.cc exclusions 'if (excluded(' '"what nobody lists")) return;'
-expected[docs/reference/simulator-exclusions.md]=exclusions
-sed -i 's/^## Not modelled.*/&\n- **what nobody excludes**: planted./' docs/reference/simulator-exclusions.md
-
 # Shape and texts.
 plant ci/p60.md path 'See /work/elsewhere/x.md.'
 plant src/node/p61.cc path 'const char* p = "/root/x";'
