@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "sim/apptest/app/advice.h"
 #include "sim/apptest/app/clients/race.h"
 #include "sim/apptest/app/clients/retry_budget.h"
 #include "sim/apptest/app/clients/streams.h"
@@ -192,6 +193,20 @@ TEST(JournalOfHrana, shows_the_statement_after_begin_without_its_column_list) {
       "SELECT \"shop_item\".\"id\", \"shop_item\".\"name\", \"shop_item\".\"price\", \"shop_item\".\"description\" FROM \"shop_item\" ORDER BY \"shop_item\".\"id\" LIMIT 5 OFFSET 10"}}]})";
   EXPECT_EQ(describe_request(request).sql,
             "SELECT ... FROM shop_item ORDER BY id LIMIT 5 OFFSET 10");
+}
+
+TEST(Advice, killed_application_is_told_to_use_a_transaction_only_if_it_has_none) {
+  for (const bool has_transaction : {false, true}) {
+    History history;
+    if (has_transaction) history.add(1, "BEGIN");
+    history.add(1, "UPDATE account SET balance = 1");
+    if (has_transaction) history.add(1, "COMMIT");
+    AppFault kill;
+    kill.kind = AppFaultKind::kill_app_before;
+    history.add(1, "SELECT * FROM jobs").fault = kill;
+    const std::string advice = advise(history.journal, Symptom::command_failed).sentences.at(0);
+    EXPECT_EQ(advice.contains("in one transaction"), !has_transaction) << advice;
+  }
 }
 
 }  // namespace THIS_FILE

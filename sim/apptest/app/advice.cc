@@ -176,14 +176,27 @@ bool advise_on_late_request(const Journal& journal, Advice& advice) {
   return false;
 }
 
+// Whether the killed request, or the last write of its client before it, was in a transaction.
+bool was_in_transaction(const Journal& journal, const RequestRecord& killed) {
+  if (killed.transaction != 0) return true;
+  for (const RequestRecord& request : journal | std::views::reverse)
+    if (request.id <= killed.id && request.client == killed.client && request.changes_rows)
+      return request.transaction != 0;
+  return false;
+}
+
 bool advise_on_restart(const Journal& journal, Advice& advice) {
   for (const RequestRecord& request : journal | std::views::reverse) {
     if (!request.fault || !kills_application(request.fault->kind)) continue;
-    advice.sentences.push_back(fmt::format(
-        "The application was killed {} {} was executed; commit each piece of work in one "
-        "transaction with the record that it is done, or derive its Idempotency-Key from the work.",
-        request.fault->kind == AppFaultKind::kill_app_after ? "after" : "before",
-        request_name(request)));
+    advice.sentences.push_back(
+        fmt::format("The application was killed {} {} was executed; {}.",
+                    request.fault->kind == AppFaultKind::kill_app_after ? "after" : "before",
+                    request_name(request),
+                    was_in_transaction(journal, request)
+                        ? "check that the transaction which does a piece of work also records that "
+                          "it is done, and that a restart continues from that record"
+                        : "commit each piece of work in one transaction with the record that it is "
+                          "done, or derive its Idempotency-Key from the work"));
     advice.requests.insert(request.id);
     return true;
   }
