@@ -9,11 +9,11 @@ import sys
 from db import FIXED, execute, value
 
 execute("CREATE TABLE orders (id INTEGER PRIMARY KEY, state TEXT)",
-        "INSERT INTO orders VALUES (1, 'new'), (2, 'new'), (3, 'new')", timeout=0.1)
+        "INSERT INTO orders VALUES (1, 'new'), (2, 'new'), (3, 'new')", timeout=0.3)
 for order in 1, 2, 3:
     for state in "paid", "shipped", "delivered":
         execute(["UPDATE orders SET state = ? WHERE id = ?", state, order], keyed=FIXED,
-                timeout=0.1)
+                timeout=0.3)
 state = value("SELECT state FROM orders WHERE state != 'delivered'")
 if state:
     sys.exit(f"every order was delivered, but one is {state}")
