@@ -40,8 +40,8 @@ class FaultInjector {
   std::vector<std::size_t> damaged_;
 };
 
-// The generator that decides what a `corrupt` step damages: the nemesis's generator of this seed,
-// after `skip` draws.
+// The generator that decides what a `corrupt` step damages. Saved plans may give a number of draws
+// to skip.
 Rng corruption_rng(std::uint64_t seed, std::uint64_t skip);
 
 // Whether the step follows the moment just before its node opens the disk.

@@ -21,9 +21,10 @@ Nemesis::Nemesis(World& world, PlanRecorder* recorder)
     : world_(world),
       recorder_(recorder),
       injector_(world, recorder),
-      rng_(world.rng().derive("nemesis")),
+      intervals_(world.rng().derive("fault intervals")),
+      turns_(world.rng().derive("fault turns")),
+      scheduled_(world.rng().derive("scheduled faults")),
       reactions_(world.rng().derive("reactions")),
-      folder_calls_(world.rng().derive("folder calls")),
       tally_(world.swarm()) {
   if (world.swarm().aimed_faults_max > 0)
     aimed_ = std::make_unique<AimedFaults>(
@@ -37,12 +38,25 @@ bool Nemesis::wants(Fault fault) const {
   return active() && world_.swarm().faults[static_cast<std::size_t>(fault)] > 0;
 }
 
+bool Nemesis::reacts(Fault fault, std::uint64_t numerator, std::uint64_t denominator) {
+  if (!wants(fault) || !reactions_.of(fault).chance(numerator, denominator)) return false;
+  rng_ = &reactions_.of(fault);
+  return true;
+}
+
+void Nemesis::later(Duration delay, std::function<void()> action) {
+  world_.queue().after(delay, [this, generator = rng_, action = std::move(action)] {
+    rng_ = generator;
+    action();
+  });
+}
+
 Duration Nemesis::draw_up_to(Duration most) {
-  return Duration(rng_.below(static_cast<std::uint64_t>(most.count()) + 1));
+  return Duration(rng().below(static_cast<std::uint64_t>(most.count()) + 1));
 }
 
 Crash Nemesis::draw_crash(bool power) {
-  return {.power = power, .loss = static_cast<Loss>(rng_.below(5))};
+  return {.power = power, .loss = static_cast<Loss>(rng().below(5))};
 }
 
 std::size_t Nemesis::leader_or_any() {
@@ -92,21 +106,12 @@ void Nemesis::resume(TimePoint until) {
 
 void Nemesis::schedule() {
   is_scheduled_ = true;
-  const Duration wait = draw_up_to(2 * world_.swarm().fault_interval);
+  const auto mean = static_cast<std::uint64_t>(world_.swarm().fault_interval.count());
+  const Duration wait(intervals_.below(2 * mean + 1));
   world_.queue().after(wait, [this] {
     is_scheduled_ = false;
     if (!active()) return;
-    std::uint64_t sum = 0;
-    for (const unsigned weight : world_.swarm().faults) sum += weight;
-    std::uint64_t at = rng_.below(sum);
-    for (std::size_t i = 0; i < kFaults; ++i) {
-      const unsigned weight = world_.swarm().faults[i];
-      if (at < weight) {
-        strike(static_cast<Fault>(i));
-        break;
-      }
-      at -= weight;
-    }
+    strike(turns_.choose(world_.swarm().faults));
     schedule();
   });
 }
@@ -116,6 +121,7 @@ void Nemesis::strike(Fault fault) {
   ++strikes_;
   count(fault);
   world_.trace().add("fault", static_cast<std::uint64_t>(fault));
+  rng_ = &scheduled_.of(fault);
   drawn_fault(fault).strike(*this);
 }
 
@@ -143,23 +149,22 @@ void Nemesis::crash_in_io(std::size_t machine, std::uint64_t operations, Crash h
 
 void Nemesis::fail_sync(std::size_t machine) {
   constexpr std::array kCalls = {Refusal::rename, Refusal::sync_dir, Refusal::list};
-  const std::size_t call = folder_calls_.below(kCalls.size());
-  if (world_.swarm().refusals.has(kCalls[call]) && folder_calls_.chance(1, 2))
+  const std::size_t call = rng().below(kCalls.size());
+  if (world_.swarm().refusals.has(kCalls[call]) && rng().chance(1, 2))
     return injector_.inject(step_on(Verb::fail_directory, machine).set_index(Param::call, call));
   injector_.inject(
-      step_on(Verb::fail_syncs, machine).set(Param::count, static_cast<int>(rng_.between(1, 2))));
+      step_on(Verb::fail_syncs, machine).set(Param::count, static_cast<int>(rng().between(1, 2))));
 }
 
 void Nemesis::storm(std::size_t machine, bool follow_leader, std::uint64_t left) {
   if (left == 0 || !active()) return;
   const std::size_t target = follow_leader ? world_.leader().value_or(machine) : machine;
-  const bool power = rng_.chance(1, 3);
+  const bool power = rng().chance(1, 3);
   const Crash how = draw_crash(power);
   crash(target, how, draw_up_to(milliseconds(100)));
   const Duration election = world_.swarm().node.raft.election_timeout;
-  world_.queue().after(draw_up_to(3 * election), [this, machine, follow_leader, left] {
-    storm(machine, follow_leader, left - 1);
-  });
+  later(draw_up_to(3 * election),
+        [this, machine, follow_leader, left] { storm(machine, follow_leader, left - 1); });
 }
 
 void Nemesis::isolate(std::size_t machine) {
@@ -171,33 +176,33 @@ void Nemesis::isolate(std::size_t machine) {
 void Nemesis::isolate_leader() {
   const std::size_t number = leader_or_any();
   // The last machine is the learner, or one of too few: whoever still answers must not count.
-  const bool has_company = world_.size() > 3 && rng_.chance(1, 2);
+  const bool has_company = world_.size() > 3 && rng().chance(1, 2);
   for_a_while({.verb = Verb::partition,
                .nodes = 1u << number | (has_company ? 1u << (world_.size() - 1) : 0)});
   // What it may not do by itself any more is asked of it: two changes of members, one after
   // another.
-  if (wants(Fault::change_member) && reactions_.chance(1, 2)) {
+  if (wants(Fault::change_member) && rng().chance(1, 2)) {
     for (int i = 0; i < 2; ++i) {
-      const std::size_t target = reactions_.below(world_.size());
-      const Duration within(reactions_.below(200'000'000));
-      world_.queue().after(within, [this, number, target] {
+      const std::size_t target = rng().below(world_.size());
+      const Duration within(rng().below(200'000'000));
+      later(within, [this, number, target] {
         if (active()) remove(target, number);
       });
     }
   }
-  if (!rng_.chance(1, 2)) return;
-  const auto slower = static_cast<std::int64_t>(rng_.between(300'000, 499'000));
+  if (!rng().chance(1, 2)) return;
+  const auto slower = static_cast<std::int64_t>(rng().between(300'000, 499'000));
   for_a_while(step_on(Verb::clock_drift, number).set(Param::ppm, -slower));
 }
 
 void Nemesis::bend_clock(Fault fault, std::size_t machine) {
   if (fault == Fault::clock_drift) {
-    const auto shift = static_cast<std::int64_t>(rng_.below(2 * kDriftMax + 1));
+    const auto shift = static_cast<std::int64_t>(rng().below(2 * kDriftMax + 1));
     injector_.inject(step_on(Verb::clock_drift, machine).set(Param::ppm, shift - kDriftMax));
   } else if (fault == Fault::clock_jump) {
     injector_.inject(step_on(Verb::clock_jump, machine).set(Param::by, draw_up_to(seconds(10))));
   } else {
-    const milliseconds by(static_cast<std::int64_t>(rng_.below(7'200'000)) - 3'600'000);
+    const milliseconds by(static_cast<std::int64_t>(rng().below(7'200'000)) - 3'600'000);
     injector_.inject(step_on(Verb::wall_clock_jump, machine).set(Param::by, by));
   }
 }
@@ -205,7 +210,7 @@ void Nemesis::bend_clock(Fault fault, std::size_t machine) {
 void Nemesis::stall(std::size_t machine, const Cause& cause) {
   using enum env::LaneKind;
   constexpr std::array kLanes = {log, log, log, apply, apply, apply, image, read};
-  const env::LaneKind lane = kLanes[rng_.below(kLanes.size())];
+  const env::LaneKind lane = kLanes[rng().below(kLanes.size())];
   // A read of a second may be ended for the write-ahead file's sake.
   const bool briefly = lane == read && excluded("long reader stalls");
   PlanStep step = step_on(Verb::stall, machine);
@@ -218,24 +223,23 @@ void Nemesis::change_member(std::size_t machine, const Cause& cause) {
   const auto victim = victim_of_change(world_, injector_, machine);
   if (!victim) return;
   machine = *victim;
-  if (rng_.chance(1, 2))
+  if (rng().chance(1, 2))
     remove(machine, std::nullopt, cause);
   else
     injector_.inject(step_on(Verb::demote, machine), cause);
-  world_.queue().after(
-      draw_length(), [this, machine] { injector_.inject(step_on(Verb::restore_member, machine)); });
+  later(draw_length(),
+        [this, machine] { injector_.inject(step_on(Verb::restore_member, machine)); });
 }
 
 // By force; or as is meant to be, and then twice at times, the second while the first is under way.
 void Nemesis::remove(std::size_t machine, std::optional<std::size_t> asked, const Cause& cause) {
   const auto victim = victim_of_change(world_, injector_, machine);
   if (!victim) return;
-  const bool by_force = reactions_.chance(1, 2);
+  const bool by_force = rng().chance(1, 2);
   PlanStep step = step_on(Verb::remove_member, *victim);
   injector_.inject(step.set(Param::force, by_force).set_index(Param::via, asked), cause);
-  if (by_force || reactions_.chance(1, 2)) return;
-  world_.queue().after(Duration(reactions_.below(5'000'000)),
-                       [this, step] { injector_.inject(step); });
+  if (by_force || rng().chance(1, 2)) return;
+  later(Duration(rng().below(5'000'000)), [this, step] { injector_.inject(step); });
 }
 
 void Nemesis::rot(std::size_t meant) {
@@ -243,30 +247,20 @@ void Nemesis::rot(std::size_t meant) {
   if (!hit) return;
   const std::size_t machine = *hit;
   // Also while it runs or repairs itself, and several places at once.
-  if (rng_.chance(2, 3)) {
+  if (rng().chance(2, 3)) {
     // After a power loss nothing is unsynced, so the last log batch can be damaged too.
-    const Crash how = draw_crash(rng_.chance(1, 2));
+    const Crash how = draw_crash(rng().chance(1, 2));
     crash(machine, how, draw_restart());
   }
-  const std::uint64_t places = rng_.between(1, 3);
+  const std::uint64_t places = rng().between(1, 3);
   for (std::uint64_t i = 0; i < places; ++i) {
-    if (recorder_ != nullptr) record_corruption(machine);
-    world_.rot(machine, rng_);
+    const auto seed = static_cast<std::int64_t>(rng().below(1'000'000'000));
+    injector_.inject(step_on(Verb::corrupt, machine).set(Param::seed, seed));
   }
   // Then only an image makes up for what its log has lost.
-  if (!reactions_.chance(1, 3)) return;
+  if (!rng().chance(1, 3)) return;
   for (std::size_t i = 0; i < world_.size(); ++i)
     if (i != machine) injector_.inject(step_on(Verb::snapshot, i));
-}
-
-// World::rot() draws from this generator, so the step says how far the generator has come.
-void Nemesis::record_corruption(std::size_t machine) {
-  const std::uint64_t seed = recorder_->noise();
-  const std::uint64_t next = Rng(rng_).next();
-  std::int64_t skip = 0;
-  for (Rng probe = corruption_rng(seed, 0); probe.next() != next;) ++skip;
-  PlanStep step = step_on(Verb::corrupt, machine);
-  recorder_->add(step.set(Param::seed, static_cast<std::int64_t>(seed)).set(Param::skip, skip));
 }
 
 void Nemesis::lose_disk(std::size_t machine) {
@@ -279,7 +273,7 @@ void Nemesis::roll_back(std::size_t machine) {
   const auto hit = victim_of_damage(world_, injector_, machine);
   if (!hit || std::exchange(goes_back_, true)) return;
   injector_.inject(step_on(Verb::save_disk, *hit));
-  world_.queue().after(draw_length(), [this, machine = *hit] { roll_back_soon(machine); });
+  later(draw_length(), [this, machine = *hit] { roll_back_soon(machine); });
 }
 
 void Nemesis::roll_back_soon(std::size_t machine) {
@@ -288,7 +282,7 @@ void Nemesis::roll_back_soon(std::size_t machine) {
     goes_back_ = false;
     return with_restart(Verb::restore_disk, machine);
   }
-  world_.queue().after(kLookInterval, [this, machine] { roll_back_soon(machine); });
+  later(kLookInterval, [this, machine] { roll_back_soon(machine); });
 }
 
 void Nemesis::recover() {
@@ -300,10 +294,10 @@ void Nemesis::recover() {
 void Nemesis::hand_over() {
   if (!world_.leader()) return;
   PlanStep step{.verb = Verb::transfer_leadership};
-  if (const std::size_t named = draw_machine(); rng_.chance(1, 2)) {
+  if (const std::size_t named = draw_machine(); rng().chance(1, 2)) {
     step.set_index(Param::to, named);
     // It never hears of that, and the leader has to go on.
-    if (rng_.chance(1, 2)) isolate(named);
+    if (rng().chance(1, 2)) isolate(named);
   }
   injector_.inject(step);
 }

@@ -4,6 +4,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -11,6 +12,7 @@
 #include "base/rng.h"
 #include "sim/faults/fault_injector.h"
 #include "sim/faults/fault_tally.h"
+#include "sim/world/fault_draws.h"
 #include "sim/world/swarm.h"
 #include "sim/world/world.h"
 
@@ -40,7 +42,8 @@ class Nemesis {
 
   // The rows of the table of faults (table.h) use the following.
   [[nodiscard]] World& world() { return world_; }
-  [[nodiscard]] Rng& rng() { return rng_; }
+  // The generator of the fault that is being injected.
+  [[nodiscard]] Rng& rng() { return *rng_; }
   [[nodiscard]] TimePoint until() const { return until_; }
   void inject(const PlanStep& step) { injector_.inject(step); }
   void crash(std::size_t machine, Crash how, Duration restart, const Cause& cause = {});
@@ -62,7 +65,7 @@ class Nemesis {
   void hand_over();
   void recover();
   void stop_nodes();
-  std::size_t draw_machine() { return rng_.below(world_.size()); }
+  std::size_t draw_machine() { return rng().below(world_.size()); }
   std::size_t leader_or_any();
   Duration draw_up_to(Duration most);
   Duration draw_length() { return draw_up_to(world_.swarm().fault_length_max); }
@@ -88,9 +91,8 @@ class Nemesis {
                         {{"name", fault_name(fault)}});
     tally_.struck(fault, world_.trace().signs());
   }
-  void stall_sometimes(std::size_t machine, unsigned one_in, const Cause& cause);
+  void stall_sometimes(std::optional<std::size_t> machine, unsigned one_in, const Cause& cause);
   void remove(std::size_t machine, std::optional<std::size_t> asked, const Cause& cause = {});
-  void record_corruption(std::size_t machine);
   void roll_back_soon(std::size_t machine);
   void stop_node(std::size_t machine);
   void restart_in_turn(std::size_t machine);
@@ -98,14 +100,20 @@ class Nemesis {
   void snapshot_in_fetch(const Cause& cause);
 
   [[nodiscard]] bool wants(Fault fault) const;
+  // Decides whether `fault` follows the current event, and makes rng() that fault's generator.
+  [[nodiscard]] bool reacts(Fault fault, std::uint64_t numerator, std::uint64_t denominator);
+  // Continues the current fault after `delay`, with the same rng().
+  void later(Duration delay, std::function<void()> action);
   [[nodiscard]] bool active() const { return world_.now() < until_; }
 
   World& world_;
   PlanRecorder* recorder_;
   FaultInjector injector_;
-  Rng rng_;
-  Rng reactions_;
-  Rng folder_calls_;
+  Rng intervals_;
+  FaultDraws turns_;      // These choose the next scheduled fault,
+  FaultDraws scheduled_;  // and these its target and length.
+  FaultDraws reactions_;  // Events are separate, because their number changes with the node's code.
+  Rng* rng_ = nullptr;    // It points into `scheduled_` or `reactions_`.
   TimePoint until_{};
   FaultTally tally_;
   std::unique_ptr<AimedFaults> aimed_;  // Null unless the swarm has aimed faults.

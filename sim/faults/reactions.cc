@@ -18,10 +18,11 @@ Cause Nemesis::saw(Trigger trigger, std::size_t machine) {
 void Nemesis::begin_founding() {
   const auto& faults = world_.swarm().faults;
   if (faults[static_cast<std::size_t>(Fault::lost_founder)] == 0) return;
-  const std::size_t machine = reactions_.below(world_.swarm().nodes);
-  const Duration within(reactions_.below(3'000'000'000));
-  const Duration restart(reactions_.below(1'000'000'000));
-  world_.queue().after(within, [this, machine, restart] {
+  rng_ = &reactions_.of(Fault::lost_founder);
+  const std::size_t machine = rng().below(world_.swarm().nodes);
+  const Duration within(rng().below(3'000'000'000));
+  const Duration restart(rng().below(1'000'000'000));
+  later(within, [this, machine, restart] {
     const auto victim = victim_of_damage(world_, injector_, machine);
     if (!victim) return;
     count(Fault::lost_founder);
@@ -43,39 +44,39 @@ void Nemesis::react_to_promises() {
         if (promise == Promise::image_ask) return snapshot_in_fetch(cause);
         const bool vote = promise == Promise::vote;
         const Fault fault = vote ? Fault::crash_after_vote : Fault::crash_after_ack;
-        if (!wants(fault)) return;
-        if (!reactions_.chance(1, vote ? 6 : 150)) return;
-        const bool power = reactions_.chance(2, 3);
-        const auto loss = static_cast<Loss>(reactions_.below(5));
-        const Duration within(reactions_.below(400'000));
+        if (!reacts(fault, 1, vote ? 6 : 150)) return;
+        const bool power = rng().chance(2, 3);
+        const auto loss = static_cast<Loss>(rng().below(5));
+        const Duration within(rng().below(400'000));
         crash_soon(fault, cause, {.power = power, .loss = loss}, within);
       }));
 }
 
 // Terms, cuts of the log and images then meet jobs that were given before them.
-void Nemesis::stall_sometimes(std::size_t machine, unsigned one_in, const Cause& cause) {
-  if (!wants(Fault::stalled_lane) || !reactions_.chance(1, one_in)) return;
+void Nemesis::stall_sometimes(std::optional<std::size_t> machine, unsigned one_in,
+                              const Cause& cause) {
+  if (!reacts(Fault::stalled_lane, 1, one_in)) return;
   count(Fault::stalled_lane);
-  stall(machine, cause);
+  stall(machine ? *machine : draw_machine(), cause);
 }
 
 // Long enough for the others to elect another one, so that what it hears first when it wakes up are
 // answers to a question of a time that is over.
 void Nemesis::pause_in_round(const Cause& cause) {
-  if (!wants(Fault::pause_in_round) || !reactions_.chance(1, 60)) return;
+  if (!reacts(Fault::pause_in_round, 1, 60)) return;
   count(Fault::pause_in_round);
   const Duration election = world_.swarm().node.raft.election_timeout;
-  const Duration more(reactions_.below(static_cast<std::uint64_t>(6 * election.count())));
+  const Duration more(rng().below(static_cast<std::uint64_t>(6 * election.count())));
   injector_.inject(step_on(Verb::pause, cause.node).set(Param::length, 2 * election + more), cause);
 }
 
 // What the sender has pinned, or the receiver has begun to compare with, is what a checkpoint
 // changes.
 void Nemesis::snapshot_in_fetch(const Cause& cause) {
-  if (!wants(Fault::snapshot_in_fetch) || !reactions_.chance(1, 10)) return;
-  const bool at_sender = reactions_.chance(1, 2);
-  const Duration within(reactions_.below(10'000'000));
-  world_.queue().after(within, [this, cause, at_sender] {
+  if (!reacts(Fault::snapshot_in_fetch, 1, 10)) return;
+  const bool at_sender = rng().chance(1, 2);
+  const Duration within(rng().below(10'000'000));
+  later(within, [this, cause, at_sender] {
     if (!active()) return;
     count(Fault::snapshot_in_fetch);
     const std::size_t machine = at_sender ? world_.leader().value_or(cause.node) : cause.node;
@@ -87,10 +88,10 @@ void Nemesis::react_to_admissions() {
   if (!wants(Fault::crash_admitted)) return;
   subscriptions_.push_back(world_.on_admitted.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::admitted, machine);
-    if (!wants(Fault::crash_admitted) || !reactions_.chance(2, 3)) return;
-    if (reactions_.chance(1, 3)) return for_a_while(step_on(Verb::slow_disk, machine), cause);
-    const auto loss = static_cast<Loss>(reactions_.below(5));
-    const Duration within(reactions_.below(50'000'000));
+    if (!reacts(Fault::crash_admitted, 2, 3)) return;
+    if (rng().chance(1, 3)) return for_a_while(step_on(Verb::slow_disk, machine), cause);
+    const auto loss = static_cast<Loss>(rng().below(5));
+    const Duration within(rng().below(50'000'000));
     crash_soon(Fault::crash_admitted, cause, {.power = true, .loss = loss}, within);
   }));
 }
@@ -98,17 +99,17 @@ void Nemesis::react_to_admissions() {
 void Nemesis::react_to_leaders() {
   subscriptions_.push_back(world_.on_new_leader.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::elected, machine);
-    stall_sometimes(reactions_.below(world_.size()), 5, cause);
+    stall_sometimes(std::nullopt, 5, cause);
     // A change asked of a leader that has committed nothing yet is the dangerous one.
-    if (wants(Fault::change_member) && reactions_.chance(1, 4)) {
-      const std::size_t target = reactions_.below(world_.size());
-      const Duration within(reactions_.below(10'000'000));
-      world_.queue().after(within, [this, target, cause] { change_member(target, cause); });
+    if (reacts(Fault::change_member, 1, 4)) {
+      const std::size_t target = rng().below(world_.size());
+      const Duration within(rng().below(10'000'000));
+      later(within, [this, target, cause] { change_member(target, cause); });
     }
-    if (!wants(Fault::crash_new_leader) || !reactions_.chance(1, 3)) return;
-    const bool power = reactions_.chance(1, 3);
+    if (!reacts(Fault::crash_new_leader, 1, 3)) return;
+    const bool power = rng().chance(1, 3);
     // Long enough to replicate something, short enough to leave it undecided.
-    const Duration within(reactions_.below(reactions_.chance(1, 2) ? 5'000'000 : 100'000'000));
+    const Duration within(rng().below(rng().chance(1, 2) ? 5'000'000 : 100'000'000));
     crash_soon(Fault::crash_new_leader, cause, {.power = power, .loss = Loss::all}, within);
   }));
 }
@@ -117,9 +118,9 @@ void Nemesis::react_to_log_writes() {
   if (!wants(Fault::crash_in_append)) return;
   subscriptions_.push_back(world_.on_log_write.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::log_write, machine);
-    if (!wants(Fault::crash_in_append) || !reactions_.chance(1, 150)) return;
-    const auto loss = static_cast<Loss>(reactions_.between(1, 4));
-    const Duration restart(reactions_.below(200'000'000));
+    if (!reacts(Fault::crash_in_append, 1, 150)) return;
+    const auto loss = static_cast<Loss>(rng().between(1, 4));
+    const Duration restart(rng().below(200'000'000));
     // This write is the last thing that the process does.
     count(Fault::crash_in_append);
     crash_in_io(machine, 0, {.power = true, .loss = loss}, restart, cause);
@@ -135,31 +136,35 @@ void Nemesis::react_to_syncs() {
         const bool ends_checkpoint =
             file == "db.sqlite" && world_.swarm().refusals.has(Refusal::full_overwrite);
         // For a moment only: it is tried again before anything else has changed.
-        if (ends_checkpoint && wants(Fault::full_disk) && reactions_.chance(1, 40)) {
+        if (ends_checkpoint && reacts(Fault::full_disk, 1, 40)) {
           count(Fault::full_disk);
           injector_.inject(step_on(Verb::disk_full, machine), cause);
         }
         const bool is_rare = file == "vote" || file.starts_with("tmp.image");
-        if (file.contains("log-") || !reactions_.chance(1, is_rare ? 100 : 1'000)) return;
-        constexpr std::array kOfDisks = {Fault::failed_sync, Fault::failed_write, Fault::full_disk};
-        const Fault fault = kOfDisks[reactions_.below(kOfDisks.size())];
-        if (!wants(fault)) return;
-        count(fault);
-        if (fault == Fault::failed_sync)
+        if (file.contains("log-")) return;
+        const unsigned one_in = is_rare ? 300 : 3'000;
+        if (reacts(Fault::failed_sync, 1, one_in)) {
+          count(Fault::failed_sync);
           injector_.inject(step_on(Verb::fail_syncs, machine), cause);
-        if (fault == Fault::failed_write)
+        } else if (reacts(Fault::failed_write, 1, one_in)) {
+          count(Fault::failed_write);
           injector_.inject(step_on(Verb::fail_writes, machine), cause);
-        if (fault == Fault::full_disk) for_a_while(step_on(Verb::disk_full, machine), cause);
+        } else if (reacts(Fault::full_disk, 1, one_in)) {
+          count(Fault::full_disk);
+          for_a_while(step_on(Verb::disk_full, machine), cause);
+        }
       }));
 }
 
-// Orders often make several transactions of one batch. What is committed of it when the disk fills
-// up cannot be taken back, and the rest has to wait in memory (sql/vfs/wal_tail.h).
+// Generated programs often make several transactions of one batch. What is committed of it when the
+// disk fills up cannot be taken back, and the rest has to wait in memory (sql/vfs/wal_tail.h).
 void Nemesis::react_to_applying() {
-  if (!world_.swarm().draws(Act::order)) return;
+  if (!world_.swarm().generated_programs ||
+      !world_.rng().derive("full disk while applying").chance(1, 6))
+    return;
   subscriptions_.push_back(world_.on_wal_write.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::wal_write, machine);
-    if (!wants(Fault::full_disk) || !reactions_.chance(1, 300)) return;
+    if (!reacts(Fault::full_disk, 1, 300)) return;
     count(Fault::full_disk);
     for_a_while(step_on(Verb::disk_full, machine), cause);
   }));
@@ -170,10 +175,10 @@ void Nemesis::react_to_reopenings() {
   if (!wants(Fault::die_in_job) && !aimed_) return;
   subscriptions_.push_back(world_.on_reopen.subscribe([this](std::size_t machine) {
     const Cause cause = saw(Trigger::reopen, machine);
-    if (!wants(Fault::die_in_job) || !reactions_.chance(1, 2)) return;
-    const std::uint64_t operations = reactions_.below(60);
-    const bool power = reactions_.chance(2, 3);
-    const auto loss = static_cast<Loss>(reactions_.below(5));
+    if (!reacts(Fault::die_in_job, 1, 2)) return;
+    const std::uint64_t operations = rng().below(60);
+    const bool power = rng().chance(2, 3);
+    const auto loss = static_cast<Loss>(rng().below(5));
     crash_in_io(machine, operations, {.power = power, .loss = loss}, {}, cause);
   }));
 }
@@ -186,12 +191,11 @@ void Nemesis::react_to_stream_commits() {
   world_.on_step.listen([this](const Machine& machine) {
     const auto& proposals = world_.write_oracle().stream_proposals();
     if (std::exchange(stream_proposals_, proposals.size()) == proposals.size()) return;
-    if (wants(Fault::clog) && wants(Fault::hand_over) && reactions_.chance(1, 10))
+    if (wants(Fault::clog) && reacts(Fault::hand_over, 1, 10))
       return delay_steps_until_reelection(machine.number());
     // The others may commit the entry, but the leader steps down without having learnt that.
-    if (wants(Fault::one_way) && proposals.back().statements.size() == 1 &&
-        reactions_.chance(1, 8)) {
-      world_.queue().after(microseconds(1), [this, leader = machine.number()] {
+    if (proposals.back().statements.size() == 1 && reacts(Fault::one_way, 1, 8)) {
+      later(microseconds(1), [this, leader = machine.number()] {
         if (!active()) return;
         count(Fault::one_way);
         injector_.inject(step_on(Verb::block_inbound, leader)
@@ -201,9 +205,9 @@ void Nemesis::react_to_stream_commits() {
     }
     const Fault fault = wants(Fault::kill) ? Fault::kill : Fault::power_loss;
     const bool is_autocommit = proposals.back().statements.size() == 1;
-    if (!wants(fault) || !reactions_.chance(1, is_autocommit ? 4 : 40)) return;
-    const Duration within(reactions_.below(1'000'000));
-    world_.queue().after(within, [this, fault, leader = machine.number()] {
+    if (!reacts(fault, 1, is_autocommit ? 4 : 40)) return;
+    const Duration within(rng().below(1'000'000));
+    later(within, [this, fault, leader = machine.number()] {
       if (!active()) return;
       count(fault);
       crash(leader, {.power = fault == Fault::power_loss, .loss = Loss::all}, draw_restart());
@@ -216,7 +220,7 @@ void Nemesis::react_to_stream_commits() {
 void Nemesis::delay_steps_until_reelection(std::size_t leader) {
   const std::size_t voters = world_.swarm().nodes;
   if (voters < 3) return;
-  const std::size_t follower = (leader + 1 + reactions_.below(voters - 1)) % voters;
+  const std::size_t follower = (leader + 1 + rng().below(voters - 1)) % voters;
   std::size_t successor = (leader + 1) % voters;
   if (successor == follower) successor = (leader + 2) % voters;
   const Duration election = world_.swarm().node.raft.election_timeout;
@@ -224,7 +228,7 @@ void Nemesis::delay_steps_until_reelection(std::size_t leader) {
   injector_.inject(
       step_on(Verb::clog, follower).set_index(Param::to, leader).set(Param::length, 3 * election));
   for (const auto& [delay, to] : {std::pair(election, successor), {2 * election, leader}})
-    world_.queue().after(delay, [this, to] {
+    later(delay, [this, to] {
       if (!active() || !world_.leader()) return;
       count(Fault::hand_over);
       injector_.inject(PlanStep{.verb = Verb::transfer_leadership}.set_index(Param::to, to));
@@ -232,7 +236,7 @@ void Nemesis::delay_steps_until_reelection(std::size_t leader) {
 }
 
 void Nemesis::crash_soon(Fault fault, const Cause& cause, Crash how, Duration within) {
-  world_.queue().after(within, [this, fault, cause, how] {
+  later(within, [this, fault, cause, how] {
     if (!active()) return;
     count(fault);
     crash(cause.node, how, draw_restart(), cause);

@@ -60,7 +60,6 @@ class PlanRecorder final : public ClientObserver {
   void cancels(std::uint64_t choice) override;
   void sent_request() override { ++operation_requests_; }
 
-  [[nodiscard]] std::uint64_t noise() const { return plan_.noise; }
   // The run up to `end`. If its faults were not healed by then, the plan heals them soon after.
   [[nodiscard]] Plan plan(TimePoint end) const;
   // For each step of the plan that is being replayed, as far as the run came.

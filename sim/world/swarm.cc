@@ -2,9 +2,11 @@
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/discovery.h"
+#include "sim/world/fault_draws.h"
 #include "sim/world/feature.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 namespace lockstep::sim {
@@ -15,11 +17,14 @@ void draw_faults(Rng rng, Swarm& swarm) {
   if (style < 5) return;  // Faultless: checks that the oracles keep quiet.
   const bool single = style < 20;
   const bool storm = style >= 90;
-  const auto only = rng.below(kFaults);
+  FaultDraws draws(rng.derive("enabled"));
+  std::array<unsigned, kFaults> equal_weights{};
+  equal_weights.fill(1);
+  const Fault only = draws.choose(equal_weights);
   for (std::size_t i = 0; i < kFaults; ++i) {
-    const bool on = rng.chance(3, 5);
-    const bool taken = single ? i == only : on;
-    swarm.faults[i] = taken ? fault_weight(static_cast<Fault>(i)) : 0;
+    const auto fault = static_cast<Fault>(i);
+    const bool taken = single ? fault == only : draws.of(fault).chance(3, 5);
+    swarm.faults[i] = taken ? fault_weight(fault) : 0;
   }
   // A rotten machine is away until it has repaired itself from the others: only where two are left.
   const bool rot = rng.chance(2, 5);
@@ -72,7 +77,8 @@ void draw_faults(Rng rng, Swarm& swarm) {
 void draw_variants(Rng rng, Swarm& swarm) {
   for (std::size_t i = 0; i < kRefusals; ++i) {
     const auto what = static_cast<Refusal>(i);
-    if (rng.chance(1, fault_of(what) == Fault::full_disk ? 3 : 2)) swarm.refusals.add(what);
+    if (rng.derive(kRefusalNames[i]).chance(1, fault_of(what) == Fault::full_disk ? 3 : 2))
+      swarm.refusals.add(what);
   }
   swarm.loses_writes = rng.chance(2, 3);
   swarm.misplaces_writes = rng.chance(2, 3);
