@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "sim/machine/util/excluded.h"
+#include "wire/joined_command.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::sim {
@@ -133,7 +134,14 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
       return each.sql.contains(kGeneratedPrefix);
     };
     if (!is_load(command) && std::ranges::any_of(command.statements, is_generated)) {
-      unknown = std::max(unknown, Unknown::counters);
+      // The generated programs have their own oracle, but share the keys and the write queue.
+      if (!write.is_of_stream) {
+        judge_seed(command, entry.index);
+        if (!is_executed(command, write.result)) continue;
+      }
+      const bool is_mixed =
+          wire::is_numbered(command.key) && !std::ranges::all_of(command.statements, is_generated);
+      unknown = std::max(unknown, is_mixed ? Unknown::all : Unknown::counters);
       continue;
     }
     if (write.is_of_stream) {

@@ -56,21 +56,24 @@ std::size_t Connection::draw_node() {
 }
 
 void Connection::attempt(unsigned attempts_left) {
-  world_.clients().send(draw_node(), request_, world_.swarm().client_timeout,
-                        [this, attempts_left](Exchange exchange) {
-                          // A proxy loses some responses, so that requests with a key are often
-                          // repeated.
-                          if (rng_.chance(1, attempts_left > 1 ? 4 : 30)) exchange = {};
-                          if (attempts_left > 1 && (exchange.fate != Fate::answered ||
-                                                    exchange.response.status >= 500)) {
-                            delivery_.is_repeated = true;
-                            return attempt(attempts_left - 1);
-                          }
-                          delivery_.exchange = std::move(exchange);
-                          delivery_.newest = committed();
-                          if (has_session_reads_) take_position();
-                          std::exchange(done_, nullptr)(std::exchange(delivery_, {}));
-                        });
+  node_ = std::exchange(chosen_, std::nullopt).value_or(draw_node());
+  if (std::exchange(avoided_, std::nullopt) == node_) node_ = (node_ + 1) % world_.size();
+  world_.clients().send(
+      node_, request_, world_.swarm().client_timeout, [this, attempts_left](Exchange exchange) {
+        // A proxy loses some responses, so that requests with a key are often
+        // repeated.
+        if (rng_.chance(1, attempts_left > 1 ? 4 : 30)) exchange = {};
+        if (attempts_left > 1 &&
+            (exchange.fate != Fate::answered || exchange.response.status >= 500)) {
+          delivery_.is_repeated = true;
+          return attempt(attempts_left - 1);
+        }
+        delivery_.exchange = std::move(exchange);
+        delivery_.newest = committed();
+        delivery_.received = world_.now();
+        if (has_session_reads_) take_position();
+        std::exchange(done_, nullptr)(std::exchange(delivery_, {}));
+      });
 }
 
 void Connection::take_position() {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "sim/features/transactions/client_position.h"
@@ -17,6 +18,7 @@ class Connection {
     bool is_repeated = false;  // An earlier attempt may have taken effect, or may still do so.
     LogIndex oldest = {};      // The request's reads must have seen all commits up to this index.
     LogIndex newest = {};      // The response shows nothing later.
+    TimePoint received = {};
     // The client has got its first position, although nothing was committed meanwhile.
     bool claims_linearizable_read = false;
   };
@@ -26,6 +28,9 @@ class Connection {
 
   // Precondition: the previous request is done.
   void send(api::Request request, bool has_session_reads, Done done);
+  // The next request goes to this node, or to another one than the last request did.
+  void use_node(std::size_t node) { chosen_ = node; }
+  void change_node() { avoided_ = node_; }
   // The index of the last commit in the cluster, which no real client knows.
   [[nodiscard]] LogIndex committed() const {
     return LogIndex{world_.raft_oracle().committed().size()};
@@ -40,6 +45,9 @@ class Connection {
   World& world_;
   Rng rng_;
   hrana::ClientPosition position_;
+  std::size_t node_ = 0;
+  std::optional<std::size_t> chosen_;
+  std::optional<std::size_t> avoided_;
   // These belong to the request in progress.
   api::Request request_;
   bool has_session_reads_ = false;

@@ -63,13 +63,12 @@ void draw_write_timeout(Rng rng, Swarm& swarm) {
 }
 
 void draw_generated_programs(Rng rng, Swarm& swarm) {
-  // The first two run ANALYZE, after which the order of a statement's rows may differ from
-  // SQLite's.
-  const bool has_other_sql = swarm.draws(Act::any) || swarm.draws(Act::evolve) ||
-                             swarm.hrana_clients || swarm.changes.enabled || swarm.expires_keys;
-  if (has_other_sql || !rng.chance(3, 5)) return;
+  // The SQL grammar reads and analyzes every table. Seeds with the Hrana clients are dear already.
+  if (swarm.draws(Act::any) || !rng.chance(swarm.hrana_clients ? 2 : 9, 10)) return;
   swarm.generated_programs = true;
-  swarm.clients = std::min<std::size_t>(swarm.clients, 3);
+  swarm.weight_of(Act::evolve) = 0;  // It analyzes every table too.
+  if (swarm.hrana_clients) return;
+  if (rng.chance(1, 2)) swarm.clients = std::min<std::size_t>(swarm.clients, 3);
   swarm.node.database.foreign_keys = rng.chance(1, 2);
   draw_stream_settings(rng, swarm);
 }
@@ -118,12 +117,12 @@ Feature sql_feature() {
       {"repeated_requests",
        [](std::uint64_t seed, const Swarm& swarm) {
          return swarm.generated_programs && swarm.node.versions.max >= wire::kLatencyVersion &&
-                Rng(seed).derive("repeated requests").chance(1, 3);
+                !swarm.expires_keys && Rng(seed).derive("repeated requests").chance(1, 8);
        },
        start_repeating_client},
       {"vector_searches",
        [](std::uint64_t seed, const Swarm& swarm) {
-         return swarm.generated_programs && Rng(seed).derive("uses vector indexes").chance(1, 4);
+         return swarm.generated_programs && Rng(seed).derive("uses vector indexes").chance(1, 10);
        },
        start_vector_client},
   };

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <deque>
 
+#include "sim/clients/requests.h"
 #include "sim/features/sql/program_sender.h"
 #include "sim/features/sql/unit_oracle.h"
 #include "sim/world/life/transaction_settings.h"
@@ -12,69 +13,121 @@ namespace generated {
 namespace {
 
 constexpr std::uint64_t kSenders = 4;
-constexpr std::size_t kUnitsMax = 300;
 // By then most rows are deleted, or fail every statement in the same way.
-constexpr std::size_t kUnitsPerSchema = 40;
+constexpr std::size_t kUnitsPerSchema = 60;
 constexpr Duration kFinalReadBound = seconds(90);
 
 class Workload {
  public:
-  // In concurrent mode, generated keys are not those of a serial order.
-  Workload(World& world, TimePoint until)
+  explicit Workload(World& world)
       : world_(world),
-        until_(until),
+
         rng_(world.rng().derive("generated programs")),
+        units_max_(kUnitsPerSchema * one_of<std::size_t>(rng_, {1, 1, 2, 3})),
+        pause_max_(milliseconds(one_of(rng_, {1'200, 4'000}))),
         sql_(rng_.derive("sql"),
-             !world.swarm().concurrent_transactions && !world.swarm().switches_transaction_mode) {
+             world.swarm().concurrent_transactions || world.swarm().switches_transaction_mode) {
     for (std::uint64_t i = 0; i < kSenders; ++i)
       senders_.emplace_back(world, sql_, units_, rng_.derive("sender", i));
     world.final_checks.emplace_back([this] { judge(); });
-    run_burst();
   }
 
-  void judge() {
-    if (std::ranges::count(units_, Unit::Claim::committed, &Unit::claim) >= kManyCommits)
-      world_.trace().count(Sign::generated_commits);
-    const auto are_idle = [this] { return std::ranges::all_of(senders_, &ProgramSender::is_idle); };
-    const TimePoint end = world_.now() + kFinalReadBound;
-    while (world_.now() < end && world_.run_until(are_idle, kFinalReadBound)) {
-      senders_.front().read_all_rows();
-      if (world_.run_until(are_idle, kFinalReadBound) && units_.back().steps.front().seen)
-        return judge_units(world_, units_);
-      world_.run_for(milliseconds(100));
-    }
-    world_.violations().report(world_.now(), "no progress",
-                               "the generated tables cannot be read after all faults were healed");
+  void start(TimePoint until) {
+    if (until_ != TimePoint{}) return;
+    until_ = until;
+    create_schema();
+  }
+
+  void change_schema(std::size_t node) {
+    const auto sender = std::ranges::find_if(senders_, &ProgramSender::is_idle);
+    if (sender == senders_.end()) return;
+    sender->use_node(node);
+    if (!has_schema()) return replace_schema(*sender);
+    sender->send({.texts = {sql_.migration().change}});
   }
 
  private:
+  void judge() {
+    if (std::ranges::count(units_, Unit::Claim::committed, &Unit::claim) >= kManyCommits)
+      world_.trace().count(Sign::generated_commits);
+    if (!read_contents())
+      return world_.violations().report(
+          world_.now(), "no progress",
+          "the generated tables cannot be read after all faults were healed");
+    judge_units(world_, units_, sql_.contents());
+    // Plain SQLite is the same library, so it could agree on a damaged index.
+    const JsonCheck last(units_.back().response);
+    world_.violations().judged("rows differ from plain SQLite");
+    if (last.at("/results/0/values") != R"([["ok"]])")
+      world_.violations().report(
+          world_.now(), "rows differ from plain SQLite",
+          "PRAGMA integrity_check of the generated tables gave " + last.at("/results/0"));
+  }
+
+  // On success, the last unit has the response.
+  bool read_contents() {
+    DbRequest request{.route = DbRequest::Route::query,
+                      .texts = sql_.contents(),
+                      .level = "linearizable",
+                      .stored_values = true};
+    request.texts.insert(request.texts.begin(), ClientSql::integrity_check());
+    const auto are_idle = [this] { return std::ranges::all_of(senders_, &ProgramSender::is_idle); };
+    const TimePoint end = world_.now() + kFinalReadBound;
+    while (world_.now() < end && world_.run_until(are_idle, kFinalReadBound)) {
+      senders_.front().send(request);
+      if (world_.run_until(are_idle, kFinalReadBound) && !units_.back().response.empty())
+        return true;
+      world_.run_for(milliseconds(100));
+    }
+    return false;
+  }
+
+  [[nodiscard]] bool is_over() const {
+    return world_.now() >= until_ || units_.size() >= units_max_;
+  }
+
+  void replace_schema(ProgramSender& sender) {
+    schema_due_ = units_.size() + kUnitsPerSchema;
+    sender.send({.texts = sql_.schema(world_.swarm().node.database.foreign_keys)});
+  }
+
+  // Nothing else is sent until the tables certainly exist.
+  [[nodiscard]] bool has_schema() const {
+    return std::ranges::any_of(units_, [](const Unit& unit) {
+      return !unit.response.empty() && !unit.response.contains("disk is full");
+    });
+  }
+
+  void create_schema() {
+    if (is_over()) return;
+    if (has_schema()) return run_burst();
+    if (senders_.front().is_idle()) replace_schema(senders_.front());
+    world_.queue().after(milliseconds(100 * units_.size()), [this] { create_schema(); });
+  }
+
   // The clients start together, so that their programs collide and share batches.
   void run_burst() {
-    if (world_.now() >= until_ || units_.size() >= kUnitsMax) return;
-    has_schema_ =
-        has_schema_ || std::ranges::count(units_, Unit::Claim::committed, &Unit::claim) > 0;
+    if (is_over()) return;
     for (ProgramSender& sender : senders_) {
       if (!sender.is_idle()) continue;
-      if (has_schema_ && units_.size() < schema_due_) {
+      if (units_.size() < schema_due_)
         sender.run_programs(rng_.between(1, 4), until_);
-        continue;
-      }
-      schema_due_ = units_.size() + kUnitsPerSchema;
-      sender.replace_schema();
-      if (!has_schema_) break;
+      else
+        replace_schema(sender);
     }
     if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4))
       switch_transaction_mode_soon(world_, rng_);
-    world_.queue().after(milliseconds(rng_.between(20, 1'200)), [this] { run_burst(); });
+    world_.queue().after(draw_between(rng_, milliseconds(20), pause_max_), [this] { run_burst(); });
   }
 
   World& world_;
-  const TimePoint until_;
+  TimePoint until_{};
   Rng rng_;
-  RandomSql sql_;
+  const std::size_t units_max_;
+  const Duration pause_max_;  // Between two bursts.
+  ClientSql sql_;
   Units units_;
   std::deque<ProgramSender> senders_;
-  bool has_schema_ = false;
   std::size_t schema_due_ = 0;  // The number of units at which the schema is replaced.
 };
 
@@ -82,7 +135,11 @@ class Workload {
 }  // namespace generated
 
 void start_generated_programs(World& world, TimePoint until) {
-  world.part<generated::Workload>(until);
+  world.part<generated::Workload>().start(until);
+}
+
+void send_generated_schema_change(World& world, std::size_t node) {
+  world.part<generated::Workload>().change_schema(node);
 }
 
 }  // namespace lockstep::sim

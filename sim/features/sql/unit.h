@@ -12,7 +12,9 @@
 #include <vector>
 
 #include "base/ids.h"
+#include "base/time.h"
 #include "sim/clients/hrana/call.h"
+#include "sim/features/sql/db_request.h"
 
 namespace lockstep::sim::generated {
 
@@ -23,21 +25,33 @@ struct UnitStep {
   hrana::Statement statement;
   std::optional<hrana::Outcome> seen = {};
   LogIndex newest = {};  // What it has seen is not from a later commit.
+  bool wants_rows = true;
+  bool is_described = false;  // The client has only asked for its description.
 };
 
 struct Unit {
   enum class Claim : std::uint8_t { unknown, committed, no_effect };
 
   std::size_t number = 0;
-  std::vector<UnitStep> steps = {};
-  bool foreign_keys = false;
-  // A failure ends it, unless the client has seen that failure and has sent further steps.
-  bool stops_at_error = true;
+  bool foreign_keys = false;  // The cluster's setting.
   Claim claim = Claim::unknown;
-  // The errors in the response to a request to /db/, whose steps are not seen one by one.
-  std::optional<std::vector<std::string>> errors = {};
-  bool follows = false;  // The unit before it is of the same request.
+
+  // These describe a request to /db/.
+  std::optional<DbRequest> request = {};
+  std::string response = {};  // The body, if it has the outcome of the statements.
+  LogIndex reported = {};     // Its raft_index.
+
+  // These describe a part of a stream. A failed step ends it, unless the client has seen that
+  // failure and has sent further steps.
+  std::vector<hrana::Statement> setup = {};  // The stream's earlier PRAGMAs and TEMP objects.
+  std::vector<UnitStep> steps = {};
+  bool follows = false;         // The unit before it is of the same request.
+  bool needs_previous = false;  // It may run only if that unit has succeeded.
+  bool has_succeeded = false;   // A sequence reports no more than this.
   bool has_session_reads = false;
+
+  TimePoint sent = {};
+  TimePoint acknowledged = {};
   LogIndex began = {};                     // The commit index when it was first sent.
   LogIndex oldest = {};                    // Its reads must see all commits up to this index.
   LogIndex newest = LogIndex{UINT64_MAX};  // Its own commit is not later.

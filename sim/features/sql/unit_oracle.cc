@@ -1,15 +1,16 @@
 #include "sim/features/sql/unit_oracle.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <set>
 #include <span>
 #include <utility>
 
-#include "sim/features/sql/random_sql.h"
+#include "sim/features/sql/db_response.h"
+#include "sim/features/sql/plain_run.h"
 #include "sim/features/transactions/oracles/stream_replay.h"
 #include "sim/oracles/differential.h"
 
@@ -17,67 +18,49 @@ namespace lockstep::sim::generated {
 namespace {
 
 constexpr Rule kResultRule{"transaction differs from plain SQLite"};
+constexpr Rule kWriteRule{"write result differs from plain SQLite"};
+constexpr Rule kQueryRule{"query result differs from plain SQLite"};
 constexpr Rule kClaimRule{"transaction outcome contradicts response"};
 constexpr Rule kSessionRule{"session read misses what its client saw"};
+constexpr sql::Counters kUnknownCounters{kUnknownCounter, kUnknownCounter};
 
-std::vector<std::size_t> units_in(const wire::Command& command) {
+std::vector<std::size_t> units_in(const std::string& command) {
   std::vector<std::size_t> numbers;
-  for (const wire::Statement& each : command.statements) {
-    const std::size_t at = each.sql.find(kUnitTag);
-    if (at == std::string_view::npos) continue;
-    const std::size_t number = std::stoul(std::string(each.sql.substr(at + kUnitTag.size())));
+  for (std::size_t at = command.find(kUnitTag); at != std::string::npos;
+       at = command.find(kUnitTag, at + 1)) {
+    const std::size_t number = std::stoul(command.substr(at + kUnitTag.size(), 10));
     if (numbers.empty() || numbers.back() != number) numbers.push_back(number);
   }
   return numbers;
 }
 
-bool has_met_full_disk(const sql::CommandResult& result) {
-  constexpr std::string_view kFull = "database or disk is full";
-  return result.error.contains(kFull) ||
+// Whether the request or one of its statements has an error that contains `text`.
+bool has_error(const sql::CommandResult& result, std::string_view text = "") {
+  return (!result.error.empty() && result.error.contains(text)) ||
          std::ranges::any_of(result.statements, [&](const sql::StatementResult& each) {
            const auto* const error = std::get_if<sql::SqlError>(&each.outcome);
-           return error != nullptr && error->text.contains(kFull);
+           return error != nullptr && error->text.contains(text);
          });
 }
 
-// Runs the first `count` steps, and returns how the results differ from the client's, or "".
-std::string replay(hrana::PlainSession& session, const Unit& unit, std::size_t count) {
-  session.run({.sql = fmt::format("PRAGMA foreign_keys = {}", unit.foreign_keys)});
-  session.set_last_rowid(0);
-  std::string differs;
-  std::vector<std::string> errors;
-  for (const UnitStep& step : std::span(unit.steps).first(count)) {
-    // READONLY is libSQL's addition to the syntax.
-    hrana::Outcome outcome = step.statement.role == hrana::Role::begin_read_only
-                                 ? session.run({.sql = "BEGIN"})
-                                 : session.run(step.statement);
-    // SQLite shows the column of the internal query that checks a STRICT table's rows.
-    if (step.statement.sql.starts_with("ALTER")) outcome.columns.clear();
-    // The last rowid may be that of an earlier unit of the stream.
-    if (step.seen && unit.follows && session.last_rowid() == 0) outcome.rowid = step.seen->rowid;
-    if (step.seen && step.seen->text() != outcome.text()) {
-      const std::string got = step.seen->text();
-      const std::string expected = outcome.text();
-      const auto same =
-          static_cast<std::size_t>(std::ranges::mismatch(got, expected).in1 - got.begin());
-      const std::size_t from = same - std::min<std::size_t>(same, 50);
-      differs = fmt::format("{:.100}\ngot      ...{:.100}\nexpected ...{:.100}", step.statement.sql,
-                            got.substr(from), expected.substr(from));
-      break;
-    }
-    if (outcome.is_ok()) continue;
-    errors.push_back(outcome.message);
-    if (unit.stops_at_error && (!step.seen || session.is_autocommit())) break;
-  }
-  session.roll_back();
-  if (unit.errors && *unit.errors != errors)
-    return fmt::format("it got the errors {}; expected {}", *unit.errors, errors);
-  return differs;
+std::string statements_of(const Unit& unit) {
+  std::string text = unit.request ? unit.request->target() + " " : "";
+  for (const hrana::Statement& each : unit.request ? unit.request->texts : unit.setup)
+    text += each.text() + "; ";
+  for (const UnitStep& step : unit.steps) text += step.statement.text() + "; ";
+  return text;
+}
+
+// A stream with TEMP objects runs all statements of a transaction on the writer.
+bool reads_on_writer(const Unit& unit) {
+  return unit.steps.front().statement.begins() && !unit.setup.empty() &&
+         unit.setup.back().sql.starts_with("CREATE");
 }
 
 class UnitOracle {
  public:
-  UnitOracle(World& world, const Units& units) : world_(world), units_(units) {}
+  UnitOracle(World& world, const Units& units, const StatementList& contents)
+      : world_(world), units_(units), contents_(contents) {}
 
   void judge() {
     const LogIndex replayed = replay_log();
@@ -87,7 +70,10 @@ class UnitOracle {
       if (is_whole)
         expect(kClaimRule, unit, unit.claim != Unit::Claim::committed,
                "it was acknowledged, but no committed entry holds it");
-      judge_without_entry(unit, replayed);
+      if (!unit.request)
+        judge_without_entry(unit, replayed);
+      else if (!unit.response.empty() && unit.newest <= replayed)
+        judge_read(unit, *unit.request);
     }
   }
 
@@ -95,52 +81,192 @@ class UnitOracle {
   void expect(Rule rule, const Unit& unit, bool holds, const std::string& otherwise) {
     world_.violations().judged(rule);
     if (holds) return;
-    std::string sql;
-    for (const UnitStep& step : unit.steps) sql += fmt::format("{:.150}; ", step.statement.sql);
     world_.violations().report(
         world_.now(), rule,
-        fmt::format("generated unit {}, with foreign_keys = {}: {}\nIts statements: {:.300}",
-                    unit.number, unit.foreign_keys, otherwise, sql));
+        fmt::format("generated unit {}, with foreign_keys = {}: {}\nIts statements: {:.900}",
+                    unit.number, unit.foreign_keys, otherwise, statements_of(unit)));
+  }
+
+  [[nodiscard]] std::string at_index(std::string_view text) const {
+    return fmt::format("at index {}, {}", index_.value, text);
   }
 
   // Returns the last index that plain SQLite could follow.
   LogIndex replay_log() {
-    session_.load(states_.files.front(), states_.staging);
-    LogIndex index;
     for (const auto& entry : world_.raft_oracle().committed()) {
-      index = index.next();
-      for (const ExecutedWrite& write : world_.write_oracle().writes(index, entry.term)) {
-        if (write.result.first_done != LogIndex{}) continue;
-        const wire::Command command = wire::decode_command(write.command).value();
-        for (const std::size_t number : units_in(command)) {
-          if (!is_plenty(command.room) && has_met_full_disk(write.result) &&
-              excluded("writes that hit a resource limit"))
-            return index.prev();
-          commit(units_.at(number), index);
-        }
-      }
+      index_ = index_.next();
+      const auto writes = world_.write_oracle().writes(index_, entry.term);
+      for (const ExecutedWrite& write : writes)
+        if (!replay(write, writes.size())) return index_.prev();
     }
-    return index;
+    return index_;
   }
 
-  void commit(const Unit& unit, LogIndex index) {
-    const std::string at = fmt::format("at index {}, ", index.value);
-    expect("commit not applied exactly once", unit, !effective_.contains(unit.number),
-           at + "it ran again");
-    const std::string differs = replay(session_, unit, unit.steps.size());
-    expect(kResultRule, unit, differs.empty(), at + differs);
-    logged_[unit.number] = states_.files.size();
-    states_.files.push_back(session_.file());
-    indexes_.push_back(index);
-    const std::string before =
-        std::exchange(rows_, session_.run({.sql = RandomSql::dump()}).text());
-    if (rows_ != before) effective_.insert(unit.number);
-    expect(kClaimRule, unit, unit.claim != Unit::Claim::no_effect || rows_ == before,
-           at + "it changed rows, but its client was told that it had no effect");
+  // Returns false if the effect of the write is unknown.
+  bool replay(const ExecutedWrite& write, std::size_t writes_in_entry) {
+    const wire::Command command = wire::decode_command(write.command).value();
+    // The schema of a loaded file has tags too.
+    const bool has_sql =
+        command.kind == wire::CommandKind::execute || command.kind == wire::CommandKind::request;
+    const std::vector<std::size_t> numbers = units_in(has_sql ? write.command : "");
+    if (write.is_of_stream) {
+      for (const std::size_t number : numbers) replay_stream(units_.at(number), write);
+      return true;
+    }
+    const sql::Counters counters = std::exchange(counters_, kUnknownCounters);
+    if (numbers.empty() || write.result.first_done != LogIndex{}) return true;
+    if (!is_plenty(command.room) && has_error(write.result, "database or disk is full") &&
+        excluded("writes that hit a resource limit"))
+      return false;
+    // If a refused request has had an effect, later reads differ.
+    if (!write.result.error.empty() && !is_error_of_statements(write.result.error)) return true;
+    const Unit& unit = units_.at(numbers.front());
+    const DbRequest& request = unit.request.value();
+    if (request.route == DbRequest::Route::queue) {
+      replay_queued(numbers, write, command.statements.size() > request.texts.size());
+    } else {
+      expect(kClaimRule, unit, !request.own_commit || writes_in_entry == 1,
+             at_index("it shared its commit in spite of the option own-commit"));
+      replay_request(unit, write, counters);
+    }
+    judge_time(unit, command.stamp);
+    return true;
+  }
+
+  void judge_time(const Unit& unit, WallTime stamp) {
+    if (unit.claim == Unit::Claim::committed)
+      world_.write_oracle().judge_time(at_index(fmt::format("generated unit {}", unit.number)),
+                                       stamp, unit.sent, unit.acknowledged);
+  }
+
+  void replay_stream(const Unit& unit, const ExecutedWrite& write) {
+    StreamRun run =
+        run_steps(states_.files.back(), states_.staging, unit, unit.steps.size(), write.statements);
+    expect(kResultRule, unit, run.difference.empty(), at_index(run.difference));
+    if (unit.needs_previous &&
+        units_[unit.number - 1].steps.front().statement.role == hrana::Role::write)
+      expect(kResultRule, unit, succeeded_.contains(unit.number - 1),
+             at_index("it ran although the previous statement of its sequence had not succeeded"));
+    if (!run.has_failed) succeeded_.insert(unit.number);
+    for (const StreamStatement& each : write.statements)
+      if (each.command.contains("'now'") && each.command.contains(unit.tag()))
+        judge_time(unit, wire::decode_command(each.command).value().stamp);
+    commit(unit, std::move(run.file));
+  }
+
+  void replay_request(const Unit& unit, const ExecutedWrite& write, const sql::Counters& counters) {
+    const DbRequest& request = unit.request.value();
+    expect(kClaimRule, unit, request.flaw.empty(), at_index("it ran although " + request.flaw));
+    // Only a transaction has a db_timeout.
+    if (request.db_timeout_ns > 0 && has_error(write.result, " timeout") &&
+        excluded("writes that hit a resource limit")) {
+      expect(kWriteRule, unit, unit.response.empty() || unit.response.contains(" timeout"),
+             at_index("it timed out, but its client got " + unit.response));
+      return commit(unit, states_.files.back());
+    }
+    RequestRun run = run_write(states_.files.back(), request, unit.foreign_keys, counters, write);
+    counters_ = run.counters;
+    judge_response(unit, run.result);
+    commit(unit, std::move(run.file));
+  }
+
+  // The requests of a batch are one transaction. If that fails, the queue sends them again.
+  void replay_queued(const std::vector<std::size_t>& numbers, const ExecutedWrite& write,
+                     bool is_batch) {
+    if (is_batch && has_error(write.result)) return;
+    const Unit& first = units_.at(numbers.front());
+    DbRequest batch{.transaction = is_batch || first.request.value().transaction ||
+                                   world_.swarm().write_queue.transaction,
+                    .noparse = true};
+    for (const std::size_t number : numbers)
+      for (const hrana::Statement& text : units_.at(number).request.value().texts)
+        batch.texts.push_back(text);
+    const RequestRun run = run_write(states_.files.back(), batch, first.foreign_keys, {}, write);
+    for (const std::size_t number : numbers) {
+      const Unit& unit = units_[number];
+      expect(kWriteRule, unit, !is_batch || !may_affect_batch(unit.request.value()),
+             at_index("it shared a batch, although it has a PRAGMA, a savepoint or a TEMP object"));
+      judge_response(unit, run.result);
+      commit(unit, run.file);
+    }
+  }
+
+  static bool may_affect_batch(const DbRequest& request) {
+    return std::ranges::any_of(request.texts, [](const hrana::Statement& text) {
+      return text.sql.contains("PRAGMA") || text.sql.contains("SAVEPOINT") ||
+             text.sql.contains("CREATE TEMP");
+    });
+  }
+
+  void judge_response(const Unit& unit, const sql::CommandResult& result) {
+    if (unit.response.empty()) return;
+    const std::string differs = compare_response(unit.request.value(), unit.response, result).text;
+    expect(kWriteRule, unit, differs.empty(), at_index(differs));
+    if (result.error.empty())
+      expect(kClaimRule, unit, unit.reported == index_,
+             at_index(fmt::format("it committed, but its raft_index is {}", unit.reported.value)));
+  }
+
+  std::string contents_at(std::size_t state) {
+    hrana::PlainSession session(false);
+    session.load(states_.files[state], states_.staging);
+    std::string text;
+    for (const hrana::Statement& query : contents_) text += session.run(query).text();
+    return text;
+  }
+
+  bool has_changed(std::size_t state) { return contents_at(state) != contents_at(state - 1); }
+
+  void commit(const Unit& unit, std::string file) {
+    expect("commit not applied exactly once", unit,
+           !logged_.contains(unit.number) || !has_changed(logged_.at(unit.number)),
+           at_index("it ran again"));
+    states_.files.push_back(std::move(file));
+    logged_[unit.number] = states_.newest();
+    indexes_.push_back(index_);
+    expect(kClaimRule, unit, unit.claim != Unit::Claim::no_effect || !has_changed(states_.newest()),
+           at_index("it changed rows, but its client was told that it had no effect"));
     expect(unit.has_session_reads ? kSessionRule : kClaimRule, unit,
-           index > unit.began && index <= unit.newest,
-           fmt::format("{}it committed, but its client saw it begin after {} and end by {}", at,
-                       unit.began.value, unit.newest.value));
+           index_ > unit.began && index_ <= unit.newest,
+           at_index(fmt::format("it committed, but its client saw it begin after {} and end by {}",
+                                unit.began.value, unit.newest.value)));
+  }
+
+  [[nodiscard]] std::size_t state_at(LogIndex index) const {
+    return static_cast<std::size_t>(std::ranges::upper_bound(indexes_, index) - indexes_.begin());
+  }
+
+  // Tries the states from that of `newest` back to `oldest`, until `compare` finds no difference.
+  void find_state(Rule rule, const Unit& unit, std::size_t oldest, LogIndex newest,
+                  const std::function<std::string(const std::string& file)>& compare) {
+    std::string differs;
+    for (std::size_t state = state_at(newest) + 1; state-- > oldest;) {
+      if (!differs.empty() && states_.files[state] == states_.files[state + 1]) continue;
+      const std::string found = compare(states_.files[state]);
+      if (found.empty() || differs.empty()) differs = found;
+      if (found.empty()) break;
+    }
+    expect(rule, unit, differs.empty(),
+           fmt::format("it matches no state from commit {} to {}; on that of index {}, {}",
+                       unit.oldest.value, newest.value,
+                       state_at(newest) == 0 ? 0 : indexes_[state_at(newest) - 1].value, differs));
+  }
+
+  // Without ?transaction, each statement may see another state.
+  void judge_read(const Unit& unit, const DbRequest& request) {
+    if (request.db_timeout_ns > 0 && unit.response.contains("query timeout") &&
+        excluded("reads that hit a resource limit"))
+      return;
+    ResponseDifference rest;
+    const auto compare = [&](const std::string& file) {
+      const std::size_t first = request.transaction ? 0 : rest.result;
+      rest = compare_response(request, unit.response, run_read(file, request, unit.foreign_keys),
+                              first);
+      return !request.transaction && rest.result > first ? "" : rest.text;
+    };
+    do {
+      find_state(kQueryRule, unit, state_at(unit.oldest), unit.newest, compare);
+    } while (!rest.text.empty() && !world_.violations().any());
   }
 
   // A transaction on the writer can see commits that are then lost. Only the reads before that, and
@@ -151,54 +277,45 @@ class UnitOracle {
     for (std::size_t i = 0; i < unit.steps.size(); ++i) {
       const UnitStep& step = unit.steps[i];
       if (!step.seen || step.newest > replayed) break;
+      if (has_leader_inputs(step.statement) && !step.is_described) break;
       const hrana::Role role = step.statement.role;
-      if (on_snapshot == i && (role == hrana::Role::read || role == hrana::Role::begin ||
-                               role == hrana::Role::begin_read_only))
+      if (on_snapshot == i && !reads_on_writer(unit) &&
+          (role == hrana::Role::read || role == hrana::Role::begin ||
+           role == hrana::Role::begin_read_only))
         ++on_snapshot;
       if (step.seen->code == "SQLITE_CONSTRAINT") confirmed = i + 1;
     }
     static_assert(excluded("results of write transactions that do not commit"));
     for (const std::size_t count : {on_snapshot, confirmed})
-      if (count > 0) find_state(unit, count);
+      if (count > 0) judge_steps(unit, count);
   }
 
-  [[nodiscard]] std::size_t state_at(LogIndex index) const {
-    return static_cast<std::size_t>(std::ranges::upper_bound(indexes_, index) - indexes_.begin());
-  }
-
-  void find_state(const Unit& unit, std::size_t count) {
-    const LogIndex newest = std::max(unit.steps[count - 1].newest, unit.oldest);
+  void judge_steps(const Unit& unit, std::size_t count) {
     std::size_t oldest = state_at(unit.oldest);
     if (unit.follows && units_[unit.number - 1].claim == Unit::Claim::committed &&
         logged_.contains(unit.number - 1))
       oldest = std::max(oldest, logged_.at(unit.number - 1));
-    std::string differs;
-    for (std::size_t state = state_at(newest) + 1; state-- > oldest;) {
-      session_.load(states_.files[state], states_.staging);
-      const std::string found = replay(session_, unit, count);
-      if (found.empty() || differs.empty()) differs = found;
-      if (found.empty()) break;
-    }
-    expect(unit.has_session_reads ? kSessionRule : kResultRule, unit, differs.empty(),
-           fmt::format("it matches no state from commit {} to {}; on that of index {}, {}",
-                       unit.oldest.value, newest.value,
-                       state_at(newest) == 0 ? 0 : indexes_[state_at(newest) - 1].value, differs));
+    find_state(unit.has_session_reads ? kSessionRule : kResultRule, unit, oldest,
+               std::max(unit.steps[count - 1].newest, unit.oldest), [&](const std::string& file) {
+                 return run_steps(file, states_.staging, unit, count, {}).difference;
+               });
   }
 
   World& world_;
   const Units& units_;
+  const StatementList& contents_;
+  LogIndex index_;                 // The entry that is being replayed.
   hrana::States states_;           // The empty database, and the one after each unit in the log.
   std::vector<LogIndex> indexes_;  // Of those units.
-  hrana::PlainSession session_{false};
-  std::string rows_;                           // Of the newest state.
+  sql::Counters counters_ = kUnknownCounters;  // All requests to /db/ share them.
   std::map<std::size_t, std::size_t> logged_;  // The state after each unit in the log.
-  std::set<std::size_t> effective_;            // The units that have changed rows.
+  std::set<std::size_t> succeeded_;            // The units of streams that ended without an error.
 };
 
 }  // namespace
 
-void judge_units(World& world, const Units& units) {
-  UnitOracle(world, units).judge();
+void judge_units(World& world, const Units& units, const StatementList& contents) {
+  UnitOracle(world, units, contents).judge();
 }
 
 }  // namespace lockstep::sim::generated

@@ -1,0 +1,74 @@
+// ClientSql draws what applications and people send besides the writes of RandomSql: parameters of
+// every type, times, generated keys, views, PRAGMAs, EXPLAIN, TEMP objects, migrations and
+// mistakes.
+//
+// No result depends on the layout of the file or on the statistics of ANALYZE, and no view or
+// trigger ever names a missing table, which would fail the ALTER TABLE of other workloads.
+#pragma once
+
+#include <initializer_list>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/rng.h"
+#include "sim/clients/hrana/call.h"
+#include "sim/features/sql/random_sql.h"
+
+namespace lockstep::sim::generated {
+
+using StatementList = std::vector<hrana::Statement>;
+
+// Whether the statement may store the time, random numbers or a key of concurrent mode.
+bool has_leader_inputs(const hrana::Statement& statement);
+
+class ClientSql {
+ public:
+  struct Migration {
+    hrana::Statement change;
+    hrana::Statement query;  // Its result shows the change.
+  };
+
+  // In concurrent mode, only the statements with has_leader_inputs() generate keys.
+  ClientSql(Rng rng, bool may_be_concurrent);
+
+  // The texts of a request to /db/execute. The first replaces all tables, or fails as a whole.
+  StatementList schema(bool foreign_keys);
+  // These three include mistakes. statement() is a query, a write or a schema change.
+  hrana::Statement query();
+  hrana::Statement write();
+  hrana::Statement statement();
+  // A write of RandomSql.
+  hrana::Statement plain_write() { return {hrana::Role::write, tables_.statement()}; }
+  Migration migration();
+  // A PRAGMA that changes the connection, and a query that shows its effect.
+  StatementList setting();
+  // Statements that create and use TEMP objects. The first does not depend on the main database.
+  StatementList temporary_objects();
+  hrana::Statement counters();
+  // A write that only the endpoints under /db/ can take, or whose order only they report.
+  hrana::Statement request_write();
+  // Queries that together show all rows and the schema.
+  [[nodiscard]] StatementList contents() const;
+  // A query that returns the one row 'ok' if the generated tables and their indexes are intact.
+  static hrana::Statement integrity_check();
+
+ private:
+  using Patterns = std::initializer_list<const char*>;
+
+  // In a pattern, # is a digit and ~ is a table of RandomSql. Each parameter gets an argument.
+  hrana::Statement draw(hrana::Role role, Patterns patterns);
+  sql::Cell value();
+  hrana::Statement correct_query();
+  hrana::Statement correct_write();
+  hrana::Statement with_rare_mistake(hrana::Statement statement);
+  std::size_t draw_position(std::string_view text, std::string_view part);
+
+  Rng rng_;
+  RandomSql tables_;
+  // A virtual table keeps the writes of all workloads from sharing a transaction, so it is rare.
+  const bool has_full_text_;
+  const bool has_statistics_;
+};
+
+}  // namespace lockstep::sim::generated

@@ -1,0 +1,137 @@
+#include "sim/features/sql/plain_run.h"
+
+#include <fmt/format.h>
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+#include <variant>
+
+#include "base/check.h"
+#include "sim/features/sql/client_sql.h"
+#include "sim/oracles/differential.h"
+#include "sim/oracles/plain_sqlite.h"
+
+namespace lockstep::sim::generated {
+namespace {
+
+struct ViewOfCell {
+  wire::Value operator()(const std::string& text) const { return std::string_view(text); }
+  wire::Value operator()(const sql::Bytes& blob) const { return wire::BlobBytes{blob.value}; }
+  wire::Value operator()(const auto& other) const { return other; }
+};
+
+// The command points into the request.
+wire::Command command_for(const DbRequest& request, bool foreign_keys) {
+  wire::Command command{.kind = wire::CommandKind::request,
+                        .foreign_keys = foreign_keys,
+                        .stamp = {},
+                        .statements = {}};
+  for (const hrana::Statement& text : request.texts) {
+    wire::Statement& statement = command.statements.emplace_back();
+    statement.sql = text.sql;
+    for (const hrana::Argument& each : text.arguments)
+      statement.parameters.push_back({each.name, std::visit(ViewOfCell{}, each.value)});
+  }
+  return command;
+}
+
+std::string file_of(const PlainSqlite& plain) {
+  sqlite3_int64 size = 0;
+  const unsigned char* const bytes =
+      sqlite3_serialize(plain.handle(), "main", &size, SQLITE_SERIALIZE_NOCOPY);
+  CHECK(bytes != nullptr);
+  return {reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(size)};
+}
+
+// Removes the step's statement, and those before it, from `observed`.
+hrana::Outcome run_step(hrana::PlainSession& session, const UnitStep& step,
+                        std::span<const StreamStatement>& observed) {
+  if (step.is_described) return session.describe(step.statement.sql);
+  if (!has_leader_inputs(step.statement) || (step.seen && step.seen->has_failed()))
+    return session.run(step.statement);
+  const auto found = std::ranges::find_if(observed, [&step](const StreamStatement& each) {
+    return each.command.contains(step.statement.sql);
+  });
+  if (found == observed.end()) return session.run(step.statement);
+  const wire::Command command = wire::decode_command(found->command).value();
+  session.set_stamp(command.stamp, command.seed);
+  ReportedKeys keys(found->keys);
+  const KeyChoice choice = found->keys.empty() ? KeyChoice() : KeyChoice(std::ref(keys));
+  observed = {found + 1, observed.end()};
+  return session.run(step.statement, choice);
+}
+
+std::string compare_step(const UnitStep& step, const hrana::Outcome& seen,
+                         hrana::Outcome expected) {
+  // SQLite shows the column of the internal query that checks a STRICT table's rows.
+  if (step.statement.sql.starts_with("ALTER") && !step.is_described) expected.columns.clear();
+  // SQLite has no message for a wrong number of arguments.
+  if (expected.message.empty()) expected.message = seen.message;
+  if (!step.wants_rows) expected.rows.clear();
+  if (seen.text() == expected.text()) return "";
+  return fmt::format("{}: {}", step.statement.text(), difference(seen.text(), expected.text()));
+}
+
+}  // namespace
+
+StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const Unit& unit,
+                    std::size_t count, std::span<const StreamStatement> observed) {
+  hrana::PlainSession session(unit.foreign_keys);
+  session.load(file, staging);
+  for (const hrana::Statement& each : unit.setup) session.run(each);
+  StreamRun run;
+  for (const UnitStep& step : std::span(unit.steps).first(count)) {
+    hrana::Outcome outcome = run_step(session, step, observed);
+    run.has_failed = outcome.has_failed();
+    // The last rowid may be that of an earlier unit of the stream.
+    if (step.seen && unit.follows && session.last_rowid() == 0) outcome.rowid = step.seen->rowid;
+    if (run.has_failed && unit.has_succeeded)
+      run.difference = "its sequence succeeded; expected " + outcome.text();
+    if (step.seen) run.difference = compare_step(step, *step.seen, std::move(outcome));
+    if (!run.difference.empty() || (run.has_failed && (!step.seen || session.is_autocommit())))
+      break;
+  }
+  session.roll_back();
+  run.file = session.file();
+  return run;
+}
+
+RequestRun run_write(const std::string& file, const DbRequest& request, bool foreign_keys,
+                     const sql::Counters& counters, const ExecutedWrite& write) {
+  const wire::Command stamped = wire::decode_command(write.command).value();
+  wire::Command command = command_for(request, foreign_keys);
+  if (request.route != DbRequest::Route::request) command.kind = wire::CommandKind::execute;
+  command.transaction = request.transaction;
+  command.no_parse = request.noparse;
+  command.stamp = stamped.stamp;
+  command.seed = stamped.seed;
+  PlainSqlite plain(file);
+  plain.set_counters(counters);
+  sql::CommandResult result =
+      plain.run(command, write.reserved.empty() ? KeyChoice() : keys_above(write.reserved));
+  return {
+      .result = std::move(result),
+      .counters = {sqlite3_last_insert_rowid(plain.handle()), sqlite3_changes64(plain.handle())},
+      .file = file_of(plain)};
+}
+
+sql::CommandResult run_read(const std::string& file, const DbRequest& request, bool foreign_keys) {
+  wire::Command command = command_for(request, foreign_keys);
+  const char* const begin =
+      request.transaction ? "PRAGMA query_only = ON; BEGIN" : "PRAGMA query_only = ON";
+  command.statements.insert(command.statements.begin(), {begin, {}});
+  command.statements.push_back({"ROLLBACK", {}});
+  sql::CommandResult result = PlainSqlite(file).run(command);
+  result.statements.pop_back();
+  result.statements.erase(result.statements.begin());
+  for (sql::StatementResult& each : result.statements) {
+    auto* const error = std::get_if<sql::SqlError>(&each.outcome);
+    if (error != nullptr && error->text == sqlite3_errstr(SQLITE_READONLY))
+      error->text = "attempt to change database via query operation";
+  }
+  return result;
+}
+
+}  // namespace lockstep::sim::generated

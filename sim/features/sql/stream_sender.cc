@@ -1,0 +1,361 @@
+#include "sim/features/sql/stream_sender.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <span>
+#include <utility>
+
+#include "sim/features/sql/stream_routes.h"
+#include "sim/machine/util/draws.h"
+#include "sim/machine/util/excluded.h"
+#include "sim/oracles/errors.h"
+
+namespace lockstep::sim::generated {
+namespace {
+
+using hrana::Outcome;
+using hrana::Role;
+using Claim = Unit::Claim;
+using Kind = hrana::Operation::Kind;
+
+// Whether plain SQLite can have this outcome too.
+bool is_from_sqlite(const Outcome& outcome) {
+  return outcome.is_ok() || (outcome.has_failed() && find_hrana_error(outcome.code) == nullptr);
+}
+
+// For a request that has failed as a whole, or a statement that the server has failed or skipped.
+Claim claim_of(const Outcome& failure, const Connection::Delivery& delivery) {
+  const HranaErrorRow* const row = find_hrana_error(failure.code);
+  const bool is_certain =
+      !delivery.is_repeated && (row == nullptr || row->effect == ErrorEffect::none);
+  return is_certain ? Claim::no_effect : Claim::unknown;
+}
+
+bool has_written(const UnitStep& step) {
+  return step.statement.role == Role::write && step.seen && step.seen->is_ok();
+}
+
+void record_autocommit(Unit& unit, const Outcome& outcome, const Connection::Delivery& delivery) {
+  if (!is_from_sqlite(outcome)) {
+    unit.claim = claim_of(outcome, delivery);
+    return;
+  }
+  UnitStep& step = unit.steps.front();
+  // Such a failure may leave no key, so another attempt can still succeed.
+  if (delivery.is_repeated && step.statement.role == Role::write && outcome.has_failed() &&
+      outcome.code != "SQLITE_CONSTRAINT")
+    return;
+  step.seen = outcome;
+  step.newest = delivery.newest;
+  unit.oldest = delivery.oldest;
+  // OR FAIL and RAISE(FAIL) keep rows, so a constraint error needs its commit too.
+  if (step.statement.role == Role::write &&
+      (outcome.is_ok() || outcome.code == "SQLITE_CONSTRAINT"))
+    acknowledge(unit, delivery);
+}
+
+// With `is_chained`, the step runs only if the one before it has succeeded.
+void add_step(hrana::Operation& operation, hrana::Statement statement, bool is_chained) {
+  hrana::Step step{.statement = std::move(statement)};
+  if (is_chained && !operation.steps.empty())
+    step.condition = hrana::Condition{.step = operation.steps.size() - 1};
+  operation.steps.push_back(std::move(step));
+}
+
+// A condition on the steps before `step`, of which there is at least one.
+hrana::Condition draw_condition(Rng& rng, std::size_t step, unsigned depth) {
+  using Type = hrana::Condition::Kind;
+  if (depth == 2 || rng.chance(2, 3))
+    return {.kind = one_of(rng, {Type::ok, Type::ok, Type::error, Type::is_autocommit}),
+            .step = rng.below(step)};
+  hrana::Condition condition{.kind = one_of(rng, {Type::negation, Type::all, Type::any})};
+  for (auto left = condition.kind == Type::negation ? 1 : rng.below(3); left > 0; --left)
+    condition.operands.push_back(draw_condition(rng, step, depth + 1));
+  return condition;
+}
+
+// The first step of a batch in autocommit mode that has run or was skipped against its condition.
+std::optional<std::size_t> step_against_condition(const hrana::Operation& batch,
+                                                  const std::vector<Outcome>& outcomes) {
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    if (outcomes[i].has_failed() && !is_from_sqlite(outcomes[i])) break;
+    const auto& condition = batch.steps[i].condition;
+    if ((!condition || condition->holds(outcomes, true)) != is_from_sqlite(outcomes[i])) return i;
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+void StreamSender::run_statement(hrana::Statement statement) {
+  open([this, statement = std::move(statement)] { send_autocommit({statement}, Kind::execute); });
+}
+
+void StreamSender::describe(hrana::Statement statement) {
+  statement.role = Role::read;
+  open([this, statement = std::move(statement)] { send_autocommit({statement}, Kind::describe); });
+}
+
+void StreamSender::run_statements() {
+  open([this] {
+    const Kind kind = one_of(rng_, {Kind::execute, Kind::batch, Kind::batch, Kind::sequence});
+    StatementList statements = std::exchange(queries_, {});
+    for (const std::size_t count = rng_.between(2, 3); statements.size() < count;) {
+      hrana::Statement statement = client_.sql.statement();
+      if (kind != Kind::sequence || statement.arguments.empty())
+        statements.push_back(std::move(statement));
+    }
+    send_autocommit(std::move(statements), kind);
+  });
+}
+
+Unit& StreamSender::new_unit() {
+  Unit& unit = client_.new_unit();
+  unit.setup = setup_;
+  unit.has_session_reads = has_session_reads_;
+  return unit;
+}
+
+// The oracle of key expiry must count every stored key, and is not told those of streams.
+std::string StreamSender::draw_key(const Unit& unit) {
+  if (client_.world.swarm().expires_keys && excluded("short key retention with retries")) return "";
+  return client_.draw_key(unit);
+}
+
+void StreamSender::call(hrana::Call call, Then then) {
+  call.baton = std::exchange(baton_, "");
+  RoutedCall routed(std::move(call), rng_);
+  api::Request request = routed.encode();
+  client_.connection.send(
+      std::move(request), has_session_reads_,
+      [this, routed = std::move(routed), then = std::move(then)](const Delivery& delivery) {
+        if (delivery.exchange.fate != Fate::answered) return then(delivery, std::nullopt);
+        Result<hrana::Reply> reply = routed.decode(delivery.exchange.response);
+        if (!reply) return client_.report("Hrana protocol violated", reply.error().text);
+        baton_ = reply->baton;
+        then(delivery, std::move(*reply));
+      });
+}
+
+void StreamSender::open(const std::function<void()>& then) {
+  baton_.clear();
+  setup_.clear();
+  queries_.clear();
+  has_session_reads_ = rng_.chance(1, 2);
+  // A client cannot know when stream_foreign_keys is turned on, so it then sets its own value.
+  if (client_.world.swarm().stream_foreign_keys || rng_.chance(1, 8))
+    setup_.push_back({Role::setting, fmt::format("PRAGMA foreign_keys = {}", rng_.chance(2, 3))});
+  if (rng_.chance(1, 8)) {
+    const StatementList setting = client_.sql.setting();
+    setup_.push_back(setting.front());
+    queries_.push_back(setting.back());
+  } else if (rng_.chance(1, 20)) {
+    setup_.push_back(client_.sql.temporary_objects().front());
+    queries_.push_back({.sql = "SELECT * FROM gen_temp"});
+  }
+  if (setup_.empty()) return then();
+  hrana::Operation batch{.kind = Kind::batch};
+  for (const hrana::Statement& each : setup_) add_step(batch, each, false);
+  call({.operations = {batch}}, [this, then](const Delivery&, const auto& reply) {
+    if (reply && !baton_.empty() && reply->first_error() == nullptr) return then();
+    close();
+  });
+}
+
+void StreamSender::close() {
+  if (baton_.empty()) return client_.on_done();
+  call({.operations = {{.kind = Kind::close}}},
+       [this](const Delivery&, const auto&) { client_.on_done(); });
+}
+
+void StreamSender::send_autocommit(StatementList statements, Kind kind) {
+  const std::size_t first = client_.units.size();
+  hrana::Call request;
+  for (hrana::Statement& statement : statements) {
+    Unit& unit = new_unit();
+    unit.follows = unit.number > first;
+    unit.needs_previous = unit.follows && kind == Kind::sequence;
+    if (statement.role == Role::write) statement.sql += unit.tag();
+    hrana::Step step{.statement = statement, .wants_rows = !rng_.chance(1, 10)};
+    if (kind == Kind::batch && unit.follows && rng_.chance(2, 3))
+      step.condition = draw_condition(rng_, unit.number - first, 0);
+    unit.steps.push_back({.statement = statement,
+                          .wants_rows = step.wants_rows,
+                          .is_described = kind == Kind::describe});
+    if (!unit.follows || kind == Kind::execute) request.operations.push_back({.kind = kind});
+    request.operations.back().sql += statement.sql + ";\n";
+    request.operations.back().steps.push_back(std::move(step));
+  }
+  // A batch that leaves its stream open can be a cursor.
+  if (kind != Kind::batch || rng_.chance(1, 2)) request.operations.push_back({.kind = Kind::close});
+  request.key = draw_key(client_.units[first]);
+  call(request, [this, first, operation = request.operations.front(), count = statements.size()](
+                    const Delivery& delivery, const std::optional<hrana::Reply>& reply) {
+    for (std::size_t i = 0; reply && i < count; ++i)
+      record_statement(client_.units[first + i], i, operation, delivery, *reply);
+    close();
+  });
+}
+
+void StreamSender::record_statement(Unit& unit, std::size_t position, const hrana::Operation& first,
+                                    const Delivery& delivery, const hrana::Reply& reply) {
+  if (reply.status != 200) {
+    unit.claim = claim_of(reply.error, delivery);
+  } else if (first.kind == Kind::sequence) {
+    unit.has_succeeded = reply.first_error() == nullptr;
+    if (unit.has_succeeded && unit.steps.front().statement.role == Role::write)
+      acknowledge(unit, delivery);
+  } else if (first.kind == Kind::batch) {
+    const Outcome& outcome = reply.results.front().at(position);
+    if (step_against_condition(first, reply.results.front()) == position)
+      client_.report("Hrana protocol violated",
+                     fmt::format("step {} of a batch contradicts its condition: {} gave {}",
+                                 position, unit.steps.front().statement.text(), outcome.text()));
+    record_autocommit(unit, outcome, delivery);
+  } else {
+    record_autocommit(unit, reply.results.at(position).front(), delivery);
+  }
+}
+
+void StreamSender::run_transaction() {
+  open([this] {
+    Unit& unit = new_unit();
+    draw_transaction();
+    for (hrana::Statement& each : unsent_)
+      if (each.role == Role::write || each.role == Role::commit) each.sql += unit.tag();
+    if (unsent_.back().role == Role::commit && rng_.chance(1, 4))
+      return send_whole_transaction(unit);
+    continue_transaction(unit);
+  });
+}
+
+void StreamSender::draw_transaction() {
+  unsent_ = {one_of<hrana::Statement>(rng_, {{Role::begin, "BEGIN"},
+                                             {Role::begin, "BEGIN"},
+                                             {Role::begin, "begin deferred transaction"},
+                                             {Role::begin_immediate, "BEGIN IMMEDIATE"},
+                                             {Role::begin_immediate, "BEGIN EXCLUSIVE"}})};
+  for (std::uint64_t left = rng_.below(3); left > 0; --left) unsent_.push_back(client_.sql.query());
+  if (rng_.chance(1, 8)) unsent_.push_back({Role::setting, "PRAGMA defer_foreign_keys = ON"});
+  if (rng_.chance(1, 12))
+    for (const hrana::Statement& each : client_.sql.temporary_objects()) unsent_.push_back(each);
+  add_block(0);
+  unsent_.insert(unsent_.end(), queries_.begin(), queries_.end());
+  if (rng_.chance(1, 8))
+    unsent_.push_back({Role::rollback, "ROLLBACK"});
+  else
+    unsent_.push_back({Role::commit, one_of(rng_, {"COMMIT", "COMMIT", "END TRANSACTION"})});
+}
+
+// Savepoints nest, and share two names.
+void StreamSender::add_block(unsigned depth) {
+  for (std::uint64_t left = rng_.between(1, depth == 0 ? 4 : 2); left > 0; --left) {
+    if (depth < 2 && rng_.chance(1, 5)) {
+      const std::string name = rng_.chance(1, 2) ? "s" : "t";
+      unsent_.push_back({Role::savepoint, "SAVEPOINT " + name});
+      add_block(depth + 1);
+      if (rng_.chance(1, 2)) unsent_.push_back({Role::rollback_to, "ROLLBACK TO " + name});
+      if (rng_.chance(1, 2)) unsent_.push_back({Role::release, "RELEASE " + name});
+      continue;
+    }
+    unsent_.push_back(client_.sql.statement());
+    if (rng_.chance(1, 8)) unsent_.push_back(client_.sql.counters());
+  }
+}
+
+void StreamSender::run_read_only_transaction() {
+  open([this] {
+    unsent_ = {{Role::begin_read_only, "BEGIN TRANSACTION READONLY"}};
+    for (std::uint64_t left = rng_.between(2, 8); left > 0; --left)
+      unsent_.push_back(rng_.chance(1, 2) ? hrana::Statement{.sql = RandomSql::dump()}
+                                          : client_.sql.query());
+    unsent_.push_back({Role::rollback, "ROLLBACK"});
+    continue_transaction(new_unit());
+  });
+}
+
+// Adds the next `count` statements to the unit, and returns them as a batch that ends at an error.
+hrana::Operation StreamSender::next_batch(Unit& unit, std::size_t count) {
+  hrana::Operation batch{.kind = Kind::batch};
+  for (std::size_t i = 0; i < count; ++i) {
+    unit.steps.push_back({unsent_[i]});
+    add_step(batch, unsent_[i], true);
+  }
+  return batch;
+}
+
+void StreamSender::send_whole_transaction(Unit& unit) {
+  auto record = [this, &unit](const Delivery& delivery, const std::optional<hrana::Reply>& reply) {
+    unit.oldest = delivery.oldest;
+    if (reply && reply->status != 200) unit.claim = claim_of(reply->error, delivery);
+    // A transaction that fails leaves no key, so another attempt can still commit.
+    if (reply && reply->status == 200 && (!delivery.is_repeated || reply->first_error() == nullptr))
+      record_steps(unit, 0, delivery, reply->results.front());
+    close();
+  };
+  call({.operations = {next_batch(unit, unsent_.size()), {.kind = Kind::close}},
+        .key = draw_key(unit)},
+       record);
+}
+
+// The client goes on after a statement has failed, and so commits whatever that has left.
+void StreamSender::continue_transaction(Unit& unit) {
+  const std::size_t first = unit.steps.size();
+  const std::size_t count = std::min<std::size_t>(unsent_.size(), rng_.between(1, 4));
+  hrana::Call request{.operations = {next_batch(unit, count)}};
+  if (count == 1 && rng_.chance(1, 2)) request.operations.front().kind = Kind::execute;
+  if (!rng_.chance(1, 5)) request.operations.push_back({.kind = Kind::get_autocommit});
+  const bool commits = unit.steps.back().statement.role == Role::commit;
+  if (commits && count == 1) request.key = draw_key(unit);
+  unit.claim = commits ? Claim::unknown : Claim::no_effect;
+  auto record = [this, &unit, first, commits](const Delivery& delivery,
+                                              const std::optional<hrana::Reply>& reply) {
+    // The statement after BEGIN takes the snapshot.
+    if (first <= 1) unit.oldest = delivery.oldest;
+    if (!reply) return close();
+    if (reply->status != 200) {
+      if (commits) unit.claim = claim_of(reply->error, delivery);
+      return close();
+    }
+    // This is the result of get_autocommit, or else of the last step.
+    const Outcome& state = reply->results.back().back();
+    const bool may_go_on = record_steps(unit, first, delivery, reply->results.front());
+    if (may_go_on && !unsent_.empty() && !baton_.empty() && state.is_ok() && !state.is_autocommit)
+      return continue_transaction(unit);
+    close();
+  };
+  call(std::move(request), record);
+}
+
+// Returns false if the server has failed a step.
+bool StreamSender::record_steps(Unit& unit, std::size_t first, const Delivery& delivery,
+                                const std::vector<Outcome>& outcomes) {
+  for (std::size_t i = 0; i < outcomes.size(); ++i) {
+    const Outcome& outcome = outcomes[i];
+    if (!outcome.is_ok() && unit.claim == Claim::unknown) unit.claim = claim_of(outcome, delivery);
+    if (!is_from_sqlite(outcome)) return false;
+    UnitStep& step = unit.steps[first + i];
+    step.seen = outcome;
+    step.newest = delivery.newest;
+    unsent_.pop_front();
+    if (outcome.has_failed()) {
+      unit.steps.resize(first + i + 1);
+      return true;
+    }
+  }
+  // The steps after a write run on the writer, which may belong to a deposed leader.
+  if (delivery.claims_linearizable_read && !unsent_.empty() &&
+      std::ranges::any_of(std::span(unit.steps).first(first), has_written))
+    client_.world.violations().report(
+        client_.world.now(), "session read misses what its client saw",
+        fmt::format(
+            "generated unit {} got a position, although it neither read linearizably nor committed",
+            unit.number));
+  if (unit.steps.back().statement.role == Role::commit &&
+      std::ranges::any_of(unit.steps, has_written))
+    acknowledge(unit, delivery);
+  return true;
+}
+
+}  // namespace lockstep::sim::generated
