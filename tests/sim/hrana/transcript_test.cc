@@ -5,6 +5,7 @@
 
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace lockstep::sim::hrana {
 namespace THIS_FILE {
@@ -194,6 +195,42 @@ TEST_F(TranscriptRules, idle_timeout_alone_does_not_justify_an_error) {
   run(Role::commit, failure("TRANSACTION_TIMEOUT"));
   EXPECT_EQ(violated(), "");
   EXPECT_NE(stream->transactions().back().conflict, "");
+}
+
+// Whether a request with a key may fail as a whole, if the cluster has reached `later` by then.
+bool may_fail_with(unsigned status, const std::string& code, Moment later = {},
+                   const std::vector<Role>& roles = {Role::write}) {
+  Violations violations;
+  const Transcript::Options options;
+  Transcript stream(violations, options, 0);
+  Call call{.key = "k"};
+  for (const Role role : roles)
+    call.operations.push_back({.steps = {{.statement = {.role = role}}}});
+  stream.send(call, {.clocks = {TimePoint{}}});
+  later.clocks.resize(1);
+  stream.receive({.status = status, .error = failure(code)}, later);
+  return !violations.any();
+}
+
+TEST(KeyedRequest, conflict_needs_a_suspension_or_another_leader) {
+  EXPECT_FALSE(may_fail_with(409, "SQLITE_BUSY_SNAPSHOT"));
+  EXPECT_TRUE(may_fail_with(409, "SQLITE_BUSY_SNAPSHOT", {.suspended_steps = 1}));
+  EXPECT_TRUE(may_fail_with(409, "SQLITE_BUSY_SNAPSHOT", {.newest_term = Term{2}}));
+}
+
+TEST(KeyedRequest, timeout_needs_a_limit_that_was_reached) {
+  EXPECT_FALSE(may_fail_with(409, "TRANSACTION_TIMEOUT", {.clocks = {TimePoint(seconds(299))}}));
+  EXPECT_TRUE(may_fail_with(409, "TRANSACTION_TIMEOUT", {.clocks = {TimePoint(seconds(300))}}));
+  EXPECT_TRUE(may_fail_with(409, "TRANSACTION_TIMEOUT", {.idle_timeouts = 1}));
+}
+
+TEST(KeyedRequest, sql_error_needs_a_second_transaction) {
+  EXPECT_FALSE(may_fail_with(400, "SQLITE_ERROR", {}, {Role::begin, Role::write, Role::commit}));
+  EXPECT_TRUE(may_fail_with(400, "SQLITE_ERROR", {}, {Role::write, Role::begin}));
+}
+
+TEST(KeyedRequest, new_stream_does_not_expire) {
+  EXPECT_FALSE(may_fail_with(400, "STREAM_EXPIRED"));
 }
 
 }  // namespace THIS_FILE

@@ -9,7 +9,6 @@
 
 #include "base/duration.h"
 #include "sim/features/transactions/oracles/transcript.h"
-#include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
 
 namespace lockstep::sim::hrana {
@@ -28,6 +27,18 @@ std::size_t record_bytes_max(const Statement& statement) {
   return bytes;
 }
 
+// Whether the request can begin a transaction after another of its steps.
+bool begins_later_transaction(const Call& call) {
+  bool is_first = true;
+  for (const Operation& operation : call.operations) {
+    for (const Step& step : operation.steps) {
+      if (std::exchange(is_first, false)) continue;
+      if (step.statement.begins() || step.statement.role == Role::savepoint) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 bool Transcript::is_expected_request_error(const std::string& code) const {
@@ -44,14 +55,29 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
   if (code == "BATON_REUSED")
     return call_.flaw == Flaw::old_baton || (baton_uses_ > 1 && call_.flaw != Flaw::unknown_baton);
   if (code == "STREAM_EXPIRED")
-    return has_key || call_.flaw == Flaw::old_baton || call_.flaw == Flaw::unknown_baton ||
-           (!call_.baton.empty() && !is_baton_portable());
+    return (has_key && !is_autocommit()) || call_.flaw == Flaw::old_baton ||
+           call_.flaw == Flaw::unknown_baton || (!call_.baton.empty() && !is_baton_portable());
+  // With a key, an abort of any statement fails the whole request. An abort needs no cause, because
+  // the workload itself cancels writes and disconnects at random.
   if (code == "TRANSACTION_ABORTED")
     return has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton;
-  if (code == "SQLITE_FULL") return has_key && options_.disks_fill;
-  // The other errors replace the results of a request with a key. SQLITE_ERROR means that it has
-  // committed and then left another transaction open.
-  return has_key && excluded("retryable Hrana errors");
+  return has_key && can_fail_keyed_request(code);
+}
+
+// The commits of a request with a key form one entry, and the request keeps the writer until that
+// entry is complete. An error in between therefore replaces all its results.
+bool Transcript::can_fail_keyed_request(const std::string& code) const {
+  // The key itself needs room.
+  if (code == "SQLITE_FULL") return options_.disks_fill;
+  // The entry cannot hold a transaction that is still open.
+  if (code == "SQLITE_ERROR") return begins_later_transaction(call_);
+  const Moment& began = is_open() ? transactions_.back().began : sent_;
+  // Only a repeat can conflict, so the request must have lost the writer.
+  if (code == "SQLITE_BUSY_SNAPSHOT")
+    return may_change_leader(began, now_) || began.suspended_steps != now_.suspended_steps;
+  // The leader cannot tell a slow node between two steps from an idle client.
+  return code == "TRANSACTION_TIMEOUT" && (began.idle_timeouts != now_.idle_timeouts ||
+                                           elapsed(began, now_) >= options_.limits.total_timeout);
 }
 
 // Precondition of these two: is_open().
