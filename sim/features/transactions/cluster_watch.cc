@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "node/common/settings.h"
 #include "node/stream/streams.h"
@@ -11,7 +12,11 @@
 namespace lockstep::sim::hrana {
 
 ClusterWatch::ClusterWatch(World& world, Duration idle_limit)
-    : world_(world), idle_limit_(idle_limit), idle_since_(world.size()), followed_(world.size()) {
+    : world_(world),
+      idle_limit_(idle_limit),
+      idle_since_(world.size()),
+      followed_(world.size()),
+      leaders_(world.size()) {
   world.on_step.listen([this](const Machine& machine) { after_step(machine); });
 }
 
@@ -29,15 +34,25 @@ void ClusterWatch::after_step(const Machine& machine) {
   followed = follows;
   // A node cannot reach the owner of a stream that it does not know as a member.
   if (core.membership().members.size() != world_.size()) ++counts_.node_changes;
-  if (core.role() != raft::Role::leader) return;
+  if (core.role() == raft::Role::leader) after_leader_step(machine);
+}
+
+void ClusterWatch::after_leader_step(const Machine& machine) {
+  const raft::Core& core = machine.node().core();
+  Leader& leader = leaders_[machine.number()];
+  if (std::exchange(leader.last_index, core.last_index()) != core.last_index()) ++counts_.appends;
   const auto settings = node::settings_of(core.membership());
-  ++(settings && settings->concurrent_transactions ? counts_.concurrent_steps
-                                                   : counts_.locking_steps);
+  const bool is_concurrent = settings && settings->concurrent_transactions;
+  ++(is_concurrent ? counts_.concurrent_steps : counts_.locking_steps);
   static_assert(excluded("the leader's list of transactions"));
   // Node::streams() is not const, but status() changes nothing.
   const node::StreamsStatus status = const_cast<node::Node&>(machine.node()).streams().status();
   if (status.suspended > 0) ++counts_.suspended_steps;
-  if (status.writer) idle_since = time - status.writer->idle;
+  if (status.writer) idle_since_[machine.number()] = machine.clock().now() - status.writer->idle;
+  // A concurrent transaction keeps its keys after the mode is turned off, until it ends.
+  const bool has_transactions = status.writer || status.suspended + status.waiting_for_writer > 0;
+  leader.may_reserve_keys = is_concurrent || (leader.may_reserve_keys && has_transactions);
+  if (leader.may_reserve_keys) ++counts_.reserving_steps;
 }
 
 Moment ClusterWatch::now() const {

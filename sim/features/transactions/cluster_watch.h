@@ -27,7 +27,14 @@ class ClusterWatch {
   [[nodiscard]] Moment now() const;
 
  private:
+  // What a machine had after its latest step as a leader.
+  struct Leader {
+    LogIndex last_index;
+    bool may_reserve_keys = false;
+  };
+
   void after_step(const Machine& machine);
+  void after_leader_step(const Machine& machine);
 
   World& world_;
   const Duration idle_limit_;
@@ -36,6 +43,7 @@ class ClusterWatch {
   std::vector<std::optional<TimePoint>> idle_since_;
   // By machine: the term of the leader that it knows, if it knows one.
   std::vector<std::optional<Term>> followed_;
+  std::vector<Leader> leaders_;
 };
 
 }  // namespace lockstep::sim::hrana

@@ -142,6 +142,33 @@ TEST_F(HranaReplay, locking_transaction_conflicts_if_sqlite_would_choose_another
   EXPECT_EQ(conflict_of(books), Conflict::real);
 }
 
+Transaction locking_with(const std::string& sql) {
+  Transaction transaction = open_with(
+      {.statement = {.role = Role::write, .sql = sql}, .outcome = {}, .is_on_writer = true});
+  transaction.ended.locking_steps = 1;
+  return transaction;
+}
+
+TEST_F(HranaReplay, time_is_a_conflict_only_if_it_was_returned_and_the_log_has_grown) {
+  const std::string insert = "INSERT INTO hr_bookings(op) VALUES(datetime('now'))";
+  Transaction stores = locking_with(insert);
+  Transaction returns = locking_with(insert + " RETURNING op");
+  EXPECT_EQ(conflict_of(returns), Conflict::needless);
+  stores.ended.appends = returns.ended.appends = 1;
+  EXPECT_EQ(conflict_of(returns), Conflict::real);
+  EXPECT_EQ(conflict_of(stores), Conflict::needless);
+}
+
+TEST_F(HranaReplay, reserved_keys_excuse_only_a_transaction_that_generates_a_key_meanwhile) {
+  Transaction books = locking_with(kBook);
+  books.began.concurrent_steps = books.ended.concurrent_steps = 1;
+  EXPECT_EQ(conflict_of(books), Conflict::needless);
+  Transaction updates = locking_with("UPDATE hr_bookings SET op = 1");
+  books.ended.reserving_steps = updates.ended.reserving_steps = 1;
+  EXPECT_EQ(conflict_of(books), Conflict::unknown);
+  EXPECT_EQ(conflict_of(updates), Conflict::needless);
+}
+
 TEST_F(HranaReplay, lookup_in_a_unique_index_is_a_conflict_only_if_it_finds_a_higher_key) {
   commit("CREATE UNIQUE INDEX hr_by_op ON hr_bookings(op)");
   commit("INSERT INTO hr_bookings VALUES(2, 50)");

@@ -16,6 +16,11 @@
 namespace lockstep::sim::hrana {
 namespace {
 
+// It differs from the time 0 of a first run in each field from the day to the millisecond.
+constexpr WallTime kTimeOfRepeat{90'061'001};
+// No seed lets a leader forget the transactions of a silent node sooner (stream_owner_expiry).
+constexpr Duration kOwnerExpiryMin = milliseconds(800);
+
 // What one event does on a state, including what the client did not ask for.
 struct Effect {
   SeenKeys::Run run;
@@ -128,50 +133,63 @@ bool effects_differ(const std::vector<Effect>& first, const std::vector<Effect>&
   return false;
 }
 
-// The outcomes on a state with SQLite's own rowids. A client can ask for the last one after any
-// statement.
-std::string locking_outcomes_at(States& states, const PlainSession& stream,
-                                const Transaction& transaction, std::size_t state) {
+struct LockingRun {
+  std::string outcomes;
+  bool generates_key = false;
+};
+
+// Runs the transaction on a state with SQLite's own rowids. A client can ask for the last one after
+// any statement. The statements on the writer get the time `clock`.
+LockingRun run_locking_at(States& states, const PlainSession& stream,
+                          const Transaction& transaction, std::size_t state, WallTime clock = {}) {
   PlainSession session(stream.has_foreign_keys_by_default());
   session.inherit(stream);
   session.load(states.files[state], states.staging);
-  std::string outcomes;
+  LockingRun run;
+  const KeyChoice note_key = [&run](const NewKey& key) {
+    run.generates_key = true;
+    return key.natural();
+  };
   for (const Event& event : transaction.events) {
     if (event.shown == Event::Shown::description) continue;
-    session.set_stamp({}, {});
-    outcomes += session.run(event.statement).text();
-    outcomes += " " + std::to_string(session.last_rowid()) + "\n";
+    session.set_stamp(event.is_on_writer ? clock : WallTime{}, {});
+    run.outcomes += session.run(event.statement, note_key).text();
+    run.outcomes += " " + std::to_string(session.last_rowid()) + "\n";
   }
-  return outcomes;
+  return run;
 }
 
-// Whether a repeat of a locking transaction can differ for a reason that no state shows: the clock
-// has advanced after another workload's write, or concurrent transactions have reserved rowids.
-bool has_hidden_input(const Transaction& transaction) {
-  return std::ranges::any_of(transaction.events, [&](const Event& event) {
-    return (event.is_on_writer && event.statement.sql.contains("'now'")) ||
-           (event.statement.role == Role::write && transaction.ended.concurrent_steps > 0);
-  });
+// A repeat gets the current time if any workload has written meanwhile, or if the leader cannot
+// rule that out because it is new or has lost contact with the transaction's node.
+bool may_get_new_time(const Transaction& transaction) {
+  const Moment& began = transaction.began;
+  const Moment& ended = transaction.ended;
+  return began.appends != ended.appends || may_change_leader(began, ended) ||
+         elapsed(began, ended) >= kOwnerExpiryMin;
 }
 
 Conflict find_locking_conflict(States& states, const PlainSession& stream,
                                const Transaction& transaction, std::size_t matching,
                                std::size_t newest) {
-  if (has_hidden_input(transaction) ||
-      std::ranges::count(transaction.events, Event::Shown::nothing, &Event::shown) > 0)
+  // Plain SQLite cannot reproduce a statement that has failed for lack of a resource.
+  if (std::ranges::count(transaction.events, Event::Shown::nothing, &Event::shown) > 0)
     return Conflict::unknown;
-  const std::string first = locking_outcomes_at(states, stream, transaction, matching);
-  for (std::size_t state = matching + 1; state <= newest; ++state)
-    if (locking_outcomes_at(states, stream, transaction, state) != first) return Conflict::real;
-  return Conflict::needless;
+  const LockingRun first = run_locking_at(states, stream, transaction, matching);
+  const WallTime clock = may_get_new_time(transaction) ? kTimeOfRepeat : WallTime{};
+  bool generates_key = false;
+  for (std::size_t state = matching; state <= newest; ++state) {
+    const LockingRun repeat = run_locking_at(states, stream, transaction, state, clock);
+    if (repeat.outcomes != first.outcomes) return Conflict::real;
+    generates_key = generates_key || repeat.generates_key;
+  }
+  // Its keys skip those that open concurrent transactions have reserved, which no state shows.
+  const bool may_skip = transaction.began.reserving_steps != transaction.ended.reserving_steps;
+  return generates_key && may_skip ? Conflict::unknown : Conflict::needless;
 }
 
-}  // namespace
-
-Conflict find_conflict(States& states, const PlainSession& stream, const Transaction& transaction,
-                       std::size_t matching, std::size_t newest) {
-  if (transaction.may_be_locking())
-    return find_locking_conflict(states, stream, transaction, matching, newest);
+Conflict find_concurrent_conflict(States& states, const PlainSession& stream,
+                                  const Transaction& transaction, std::size_t matching,
+                                  std::size_t newest) {
   LowestKeys lowest;
   const auto first = repeat_at(states, stream, transaction, matching, lowest);
   if (!first) return Conflict::unknown;
@@ -187,6 +205,18 @@ Conflict find_conflict(States& states, const PlainSession& stream, const Transac
       return Conflict::real;
   }
   return Conflict::needless;
+}
+
+}  // namespace
+
+Conflict find_conflict(States& states, const PlainSession& stream, const Transaction& transaction,
+                       std::size_t matching, std::size_t newest) {
+  if (transaction.may_be_locking()) {
+    const Conflict conflict = find_locking_conflict(states, stream, transaction, matching, newest);
+    // If the mode has changed meanwhile, a cause in either mode is enough.
+    if (conflict != Conflict::needless || !transaction.may_be_concurrent()) return conflict;
+  }
+  return find_concurrent_conflict(states, stream, transaction, matching, newest);
 }
 
 }  // namespace lockstep::sim::hrana

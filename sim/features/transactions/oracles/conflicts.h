@@ -1,7 +1,8 @@
 // Decides whether a transaction that has failed with a conflict had one: some later state of the
 // log must change one of its outcomes. A locking transaction has the rowids that SQLite generates
-// on each state. A concurrent one keeps its rowids under one leader, and another row may take one
-// of them only in a table into which clients insert rowids of their own. It has two more causes:
+// on each state, and a later time if the log has grown. A concurrent one keeps its rowids under one
+// leader, and another row may take one of them only in a table into which clients insert rowids of
+// their own. It has two more causes:
 //
 // - Its row changes, up to a statement that has drawn a key or a time, differ on a later state.
 // - It iterates over a table in which SQLite would now generate a higher rowid than its own.

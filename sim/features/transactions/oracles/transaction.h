@@ -33,6 +33,8 @@ struct Moment {
   std::uint64_t locking_steps = 0;     // A leader ran in the default mode.
   std::uint64_t suspended_steps = 0;   // A leader ran while a transaction was suspended.
   std::uint64_t idle_timeouts = 0;     // The writer's holder reached the idle timeout.
+  std::uint64_t reserving_steps = 0;   // A leader ran that may have had concurrent transactions.
+  std::uint64_t appends = 0;           // A leader's log grew.
 };
 
 [[nodiscard]] inline bool may_change_leader(const Moment& from, const Moment& to) {
@@ -89,6 +91,9 @@ struct Transaction {
   }
   [[nodiscard]] bool may_be_locking() const {
     return is_exclusive() || began.locking_steps != ended.locking_steps;
+  }
+  [[nodiscard]] bool may_be_concurrent() const {
+    return !is_exclusive() && began.concurrent_steps != ended.concurrent_steps;
   }
   // Whether its generated rowids may differ from SQLite's own. Only concurrent mode reserves any.
   [[nodiscard]] bool may_skip_keys() const {
