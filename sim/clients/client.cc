@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/clients/full_disks.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/database.h"
 
@@ -230,7 +231,7 @@ std::optional<Operation::Retry> Client::next_retry(const Call& call) {
 
 void Client::answered(Call call, const Exchange& exchange) {
   Answer answer = read_answer(exchange);
-  if (world_.swarm().draws(Fault::full_disk)) take_lack_of_room_for_failure(answer);
+  if (has_filled_a_disk(world_)) take_lack_of_room_for_failure(answer);
   if (call.task.db_timeout > Duration::zero()) take_db_timeout_for_failure(answer);
   // What is refused now may have been carried out when it was sent before.
   if (call.may_have_happened && answer.outcome == check::Outcome::fail)

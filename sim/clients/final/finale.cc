@@ -10,6 +10,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/client.h"
+#include "sim/clients/full_disks.h"
 #include "sim/world/feature.h"
 
 namespace lockstep::sim {
@@ -40,7 +41,7 @@ bool insist(World& world, Record& record, Task task) {
                       .response = response ? std::move(*response) : api::Response{},
                       .start = world.machine(task.machine).starts()};
     Answer answer = read_answer(exchange);
-    if (world.swarm().draws(Fault::full_disk)) take_lack_of_room_for_failure(answer);
+    if (has_filled_a_disk(world)) take_lack_of_room_for_failure(answer);
     const Observed seen{.task = task,
                         .exchange = exchange,
                         .answer = answer,

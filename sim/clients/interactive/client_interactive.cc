@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/clients/client.h"
+#include "sim/clients/full_disks.h"
 #include "sim/clients/interactive/interactive_transaction.h"
 
 namespace lockstep::sim {
@@ -10,10 +11,11 @@ namespace lockstep::sim {
 void Client::begin_interactive(const Task& task) {
   const Swarm& swarm = world_.swarm();
   interactive_ = std::make_shared<InteractiveTransaction>(
-      task, InteractiveTransaction::Options{.nodes = world_.size(),
-                                            .timeout = swarm.client_timeout,
-                                            .idle_limit = swarm.node.streams.idle_timeout,
-                                            .disks_fill = swarm.draws(Fault::full_disk)});
+      task, InteractiveTransaction::Options{
+                .nodes = world_.size(),
+                .timeout = swarm.client_timeout,
+                .idle_limit = swarm.node.streams.idle_timeout,
+                .was_disk_full = [this] { return has_filled_a_disk(world_); }});
   interactive_called_ = world_.now().time_since_epoch().count();
   if (world_.trace().enabled()) trace_invoke(world_.trace(), process_, task);
   continue_interactive();

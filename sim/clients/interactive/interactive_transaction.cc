@@ -28,7 +28,7 @@ constexpr Rule kTotalRule{"bank total changed"};
 }  // namespace
 
 InteractiveTransaction::InteractiveTransaction(const Task& task, Options options)
-    : task_(task), options_(options), script_(script_of(task)) {
+    : task_(task), options_(std::move(options)), script_(script_of(task)) {
   answer_.outcome = Outcome::fail;  // Until COMMIT is sent.
 }
 
@@ -97,7 +97,7 @@ void InteractiveTransaction::receive(const Exchange& exchange) {
 
 bool InteractiveTransaction::is_expected(const HranaError& error) const {
   const std::string& code = error.code;
-  if (code == "SQLITE_FULL") return options_.disks_fill;
+  if (code == "SQLITE_FULL") return options_.was_disk_full();
   if (code == "SQLITE_CONSTRAINT") return task_.act == Act::interactive_bank;  // An overdraft.
   return is_rollback_error(code) || is_transient_error(code);
 }

@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,7 +27,7 @@ class InteractiveTransaction {
     std::size_t nodes = 1;
     Duration timeout{};     // Of one request.
     Duration idle_limit{};  // -transaction-idle-timeout of the nodes.
-    bool disks_fill = false;
+    std::function<bool()> was_disk_full;
   };
   struct Send {
     api::Request request;

@@ -6,6 +6,7 @@
 
 #include "node/common/settings.h"
 #include "node/stream/streams.h"
+#include "sim/clients/full_disks.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
@@ -59,6 +60,7 @@ Moment ClusterWatch::now() const {
   const auto& committed = world_.raft_oracle().committed();
   Moment moment = counts_;
   moment.time = world_.now();
+  moment.was_disk_full = has_filled_a_disk(world_);
   moment.committed = moment.position = LogIndex{committed.size()};
   moment.proposals = world_.write_oracle().stream_proposals().size();
   if (!committed.empty()) moment.oldest_term = committed.back().term;

@@ -229,6 +229,11 @@ TEST(KeyedRequest, sql_error_needs_a_second_transaction) {
   EXPECT_TRUE(may_fail_with(400, "SQLITE_ERROR", {}, {Role::write, Role::begin}));
 }
 
+TEST(KeyedRequest, lack_of_room_needs_a_disk_that_was_full) {
+  EXPECT_FALSE(may_fail_with(400, "SQLITE_FULL"));
+  EXPECT_TRUE(may_fail_with(400, "SQLITE_FULL", {.was_disk_full = true}));
+}
+
 TEST(KeyedRequest, new_stream_does_not_expire) {
   EXPECT_FALSE(may_fail_with(400, "STREAM_EXPIRED"));
 }

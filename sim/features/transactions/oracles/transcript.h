@@ -28,7 +28,6 @@ class Transcript {
  public:
   struct Options {
     node::StreamOptions limits;
-    bool disks_fill = false;
     bool memory_is_scarce = false;
     // The rest follows from the tunables of the run. The defaults are those of the manual.
     bool responses_are_short = false;

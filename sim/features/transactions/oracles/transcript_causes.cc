@@ -68,7 +68,7 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
 // entry is complete. An error in between therefore replaces all its results.
 bool Transcript::can_fail_keyed_request(const std::string& code) const {
   // The key itself needs room.
-  if (code == "SQLITE_FULL") return options_.disks_fill;
+  if (code == "SQLITE_FULL") return now_.was_disk_full;
   // The entry cannot hold a transaction that is still open.
   if (code == "SQLITE_ERROR") return begins_later_transaction(call_);
   const Moment& began = is_open() ? transactions_.back().began : sent_;
@@ -199,8 +199,8 @@ void Transcript::check_resource_error(const Statement& statement, const Outcome&
   const std::string& code = error.code;
   if (is_transient_error(code)) return;
   if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short) return;
-  if (code != "SQLITE_FULL" || !options_.disks_fill)
-    report(kErrorCauseRule, fmt::format("{} failed with {}, but the run injects no such fault",
+  if (code != "SQLITE_FULL" || !now_.was_disk_full)
+    report(kErrorCauseRule, fmt::format("{} failed with {}, but no such fault has occurred",
                                         statement.text(), error.text()));
 }
 
