@@ -57,7 +57,7 @@ std::int64_t Statement::tag() const {
 }
 
 bool Statement::uses_clock_or_random() const {
-  return sql.contains("random") || sql.contains("'now'") || sql.starts_with(kHistoryTimes);
+  return sql.contains("random") || sql.contains("'now'");
 }
 
 std::string Statement::text() const {

@@ -17,15 +17,12 @@ namespace lockstep::sim::hrana {
 inline constexpr std::int64_t kFirstTag = 7'000'000'000;
 // This table never exists.
 inline constexpr char kMissingTable[] = "hr_missing";
-// In a run with concurrent mode, triggers insert only into this table, and only its rows hold the
-// time or random numbers.
+// Triggers insert only into this table, and only its rows hold the time or random numbers.
 inline constexpr char kEventTable[] = "hr_events";
 // Clients insert both generated rowids and their own into these two. The second is also dropped.
 inline constexpr char kClaimTable[] = "hr_claims";
 inline constexpr char kChangingTable[] = "hr_extra";
-// The only query that reads the times of the history trigger (time_order.h).
-inline constexpr char kHistoryTimes[] = "SELECT op, at FROM hr_history ORDER BY id";
-// In a run with concurrent mode, this is the only table with AUTOINCREMENT.
+// This is the only table with AUTOINCREMENT.
 inline constexpr char kAutoincrementTable[] = "hr_bookings";
 
 // A text that is not UTF-8, and what JSON makes of it.

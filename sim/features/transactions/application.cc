@@ -64,14 +64,6 @@ Argument* tag_argument_of(Call& call) {
   return found == statement.arguments.end() ? nullptr : &*found;
 }
 
-// Three of four runs without concurrent mode have the programs of ordered_statements.h.
-std::optional<Rng> draw_order_rng(World& world) {
-  if (world.swarm().concurrent_transactions || world.swarm().switches_transaction_mode)
-    return std::nullopt;
-  Rng rng = world.rng().derive("ordered statements");
-  return rng.chance(3, 4) ? std::optional(rng) : std::nullopt;
-}
-
 }  // namespace
 
 Shared::Shared(World& of)
@@ -79,8 +71,7 @@ Shared::Shared(World& of)
       options(transcript_options_of(of.swarm())),
       limits(of.swarm()),
       watch(of, std::min(options.limits.idle_timeout, options.owner_silence)),
-      generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve),
-                draw_order_rng(of)) {
+      generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve)) {
   generator.add_large_results(
       limits.response_bytes.value_or(limits.stored_response_bytes.value_or(0)));
 }

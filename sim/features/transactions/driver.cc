@@ -219,11 +219,11 @@ Job Driver::draw_job(bool is_new_stream, bool has_session_objects) {
     add_autocommit_writes(job);
     return job;
   }
-  // These are short, so that many survive a repeat after others of their kind have passed them.
-  if (generator_.depends_on_order() && often(50)) {
-    job.drafts = generator_.ordered();
+  // These stall until they are suspended. They are short, so that many survive their repeat.
+  if (often(8)) {
+    job.drafts = generator_.action(false);
     make_deferred_transaction(job.drafts);
-    job.stalls = often(35);
+    job.stalls = true;
     return job;
   }
   // Short deferred transactions on the same rows are the most likely to conflict.

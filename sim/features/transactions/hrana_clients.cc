@@ -12,7 +12,7 @@
 #include "sim/clients/hrana/codec.h"
 #include "sim/features/transactions/application.h"
 #include "sim/features/transactions/oracles/session_oracle.h"
-#include "sim/features/transactions/oracles/time_order.h"
+#include "sim/features/transactions/oracles/write_times.h"
 #include "sim/oracles/committed_log.h"
 #include "sim/world/life/transaction_settings.h"
 #include "sim/world/world.h"
@@ -48,7 +48,6 @@ class HranaClients::Run {
                            .foreign_keys = world_.swarm().node.database.foreign_keys ||
                                            has_stream_foreign_keys(world_.swarm())},
                           world_.violations(), world_.now());
-    hrana::judge_time_order(shared_.streams, world_.violations(), world_.now());
     hrana::judge_write_times(shared_.streams, world_.raft_oracle(), world_.write_oracle());
   }
 
@@ -119,7 +118,7 @@ class HranaClients::Run {
   }
 
   bool read_all_rows() {
-    const hrana::Drafts queries = shared_.generator.dump();
+    const hrana::Drafts queries = hrana::SqlGenerator::dump();
     if (!shared_.limits.response_bytes) return read(queries).has_value();
     const std::size_t page_rows = *shared_.limits.response_bytes / kRowBytesMax;
     for (const hrana::Draft& query : queries) {

@@ -55,12 +55,9 @@ std::vector<hrana::ProgramCommit> program_commits(const World& world) {
 
 // Only the seeds that have interactive transactions also have time limits that fit into a run.
 bool has_program_workload(std::uint64_t seed, const Swarm& swarm) {
-  // This stream selects none of the seeds that were saved for other injected bugs.
-  constexpr std::uint64_t kStream = 111672;
   const bool is_fit = (swarm.hrana_clients || swarm.draws(Act::interactive_lists)) &&
                       !swarm.draws(Act::any) && swarm.node.versions.max > wire::kFirstVersion;
-  return is_fit &&
-         Rng(seed).derive("programs", kStream).chance(swarm.concurrent_transactions ? 5 : 1, 8);
+  return is_fit && Rng(seed).derive("programs").chance(swarm.concurrent_transactions ? 5 : 3, 8);
 }
 
 class ProgramWorkload::Run {

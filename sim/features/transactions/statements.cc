@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "sim/clients/answer.h"
-#include "sim/features/transactions/ordered_statements.h"
 
 namespace lockstep::sim::hrana {
 namespace {
@@ -59,19 +58,15 @@ Drafts SqlGenerator::schema() {
                     "hr_events(what, op) VALUES(new.name, new.op); END"));
   all.push_back(writing(
       "INSERT OR IGNORE INTO hr_accounts VALUES(1, 20, ?), (2, 20, 0), (3, 20, 0)", {tag()}));
-  if (depends_on_order())
-    for (Draft& draft : ordered_schema(next_tag_)) all.push_back(std::move(draft));
   return all;
 }
 
-Drafts SqlGenerator::dump() const {
+Drafts SqlGenerator::dump() {
   Drafts all{
       {.sql = "SELECT type, name, sql FROM sqlite_schema WHERE name GLOB 'hr_*' ORDER BY name"}};
   for (const char* table :
        {"accounts", "bookings", "items", "lines", "tags", "claims", "events", "extra"})
     all.push_back({.sql = fmt::format("SELECT * FROM hr_{} ORDER BY 1", table)});
-  if (depends_on_order())
-    for (Draft& draft : ordered_dump()) all.push_back(std::move(draft));
   return all;
 }
 
@@ -294,12 +289,7 @@ Drafts SqlGenerator::write() {
   }
 }
 
-Drafts SqlGenerator::ordered() {
-  return ordered_action(order_rng_.value(), next_tag_);
-}
-
 Drafts SqlGenerator::action(bool only_reads) {
-  if (!only_reads && order_rng_ && order_rng_->chance(1, 2)) return ordered();
   if (!only_reads && is_insert_focus_ && (is_race_ || rng_.chance(1, 2))) return inserts();
   const std::uint64_t choice = is_race_ ? 50 : rng_.below(100);
   if (choice < 5) return {failing_statement()};

@@ -7,7 +7,6 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -33,17 +32,14 @@ struct Draft {
 class SqlGenerator {
  public:
   // ALTER TABLE ... RENAME checks the whole schema, so it needs a schema that is always valid.
-  // With `order_rng`, half of the actions that write are those of ordered_statements.h.
-  SqlGenerator(Rng rng, bool may_rename, std::optional<Rng> order_rng)
-      : rng_(rng), order_rng_(order_rng), may_rename_(may_rename) {}
+  SqlGenerator(Rng rng, bool may_rename) : rng_(rng), may_rename_(may_rename) {}
 
-  [[nodiscard]] bool depends_on_order() const { return order_rng_.has_value(); }
   // From now on, some reads and writes have results of about this size.
   void add_large_results(std::uint64_t bytes) { large_bytes_ = bytes; }
   // Creates the tables. It may be repeated.
   Drafts schema();
   // Reads the schema and all rows.
-  [[nodiscard]] Drafts dump() const;
+  [[nodiscard]] static Drafts dump();
 
   // Chooses the rows that half of the next actions compete for.
   void change_focus();
@@ -58,8 +54,6 @@ class SqlGenerator {
   [[nodiscard]] bool is_autocommit_focus() const { return is_autocommit_focus_; }
   // What an application does in one place of its code.
   Drafts action(bool only_reads);
-  // An action of ordered_statements.h. Precondition: depends_on_order().
-  Drafts ordered();
   Drafts schema_change();
   // Changes the state of a stream that is outside a transaction.
   Drafts session_setup();
@@ -98,7 +92,6 @@ class SqlGenerator {
   std::int64_t tag() { return next_tag_++; }
 
   Rng rng_;
-  std::optional<Rng> order_rng_;
   const bool may_rename_;
   std::uint64_t large_bytes_ = 0;
   std::uint64_t focus_kind_ = 0;

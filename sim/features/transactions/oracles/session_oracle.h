@@ -1,7 +1,7 @@
 // The oracle for Hrana clients: plain SQLite must return everything that they saw.
 //
 // The committed transactions run in log order. A statement that itself asks for the time or for
-// random numbers gets the leader's; time_order.h judges the times that triggers store. Any other
+// random numbers gets the leader's, and write_times.h judges those times. Any other
 // transaction runs on some state of the log that real time allows. A transaction that was reported
 // as committed has one log entry, and one that was reported as failed has none. If the outcome is
 // unknown, an entry holds the whole transaction. A conflict needs an outcome that differs on a
