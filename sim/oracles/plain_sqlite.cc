@@ -439,6 +439,19 @@ void PlainSqlite::set_stamp(WallTime now, wire::Seed seed) {
   state_->request = {.seed = seed};
 }
 
+sql::Counters PlainSqlite::counters() const {
+  return {sqlite3_last_insert_rowid(state_->db), lockstep_sqlite3_changes(state_->db)};
+}
+
+std::string PlainSqlite::file() const {
+  sqlite3_int64 size = 0;
+  unsigned char* const bytes = sqlite3_serialize(state_->db, "main", &size, 0);
+  CHECK(bytes != nullptr);
+  std::string copy(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(size));
+  sqlite3_free(bytes);
+  return copy;
+}
+
 void PlainSqlite::set_counters(const sql::Counters& counters) {
   sqlite3_set_last_insert_rowid(state_->db, counters.last_insert_id);
   lockstep_sqlite3_set_changes(state_->db, counters.rows_affected);

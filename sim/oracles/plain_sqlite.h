@@ -48,6 +48,9 @@ class PlainSqlite {
   bool is_long(const wire::Statement& select);
   // What last_insert_rowid() and changes() answer from here on.
   void set_counters(const sql::Counters& counters);
+  [[nodiscard]] sql::Counters counters() const;
+  // The bytes of the main database, which must not be empty.
+  [[nodiscard]] std::string file() const;
   // The rows of the schema and of each table that a client made, by the table's name. The schema
   // leaves out the objects of the Hrana workload.
   std::map<std::string, sql::CommandResult> tables();

@@ -1,14 +1,12 @@
 #include "sim/features/sql/plain_run.h"
 
 #include <fmt/format.h>
-#include <sqlite3.h>
 
 #include <algorithm>
 #include <functional>
 #include <utility>
 #include <variant>
 
-#include "base/check.h"
 #include "sim/features/sql/client_sql.h"
 #include "sim/oracles/differential.h"
 #include "sim/oracles/plain_sqlite.h"
@@ -35,14 +33,6 @@ wire::Command command_for(const DbRequest& request, bool foreign_keys) {
       statement.parameters.push_back({each.name, std::visit(ViewOfCell{}, each.value)});
   }
   return command;
-}
-
-std::string file_of(const PlainSqlite& plain) {
-  sqlite3_int64 size = 0;
-  const unsigned char* const bytes =
-      sqlite3_serialize(plain.handle(), "main", &size, SQLITE_SERIALIZE_NOCOPY);
-  CHECK(bytes != nullptr);
-  return {reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(size)};
 }
 
 // Removes the step's statement, and those before it, from `observed`.
@@ -111,10 +101,7 @@ RequestRun run_write(const std::string& file, const DbRequest& request, bool for
   plain.set_counters(counters);
   sql::CommandResult result =
       plain.run(command, write.reserved.empty() ? KeyChoice() : keys_above(write.reserved));
-  return {
-      .result = std::move(result),
-      .counters = {sqlite3_last_insert_rowid(plain.handle()), sqlite3_changes64(plain.handle())},
-      .file = file_of(plain)};
+  return {.result = std::move(result), .counters = plain.counters(), .file = plain.file()};
 }
 
 sql::CommandResult run_read(const std::string& file, const DbRequest& request, bool foreign_keys) {
@@ -128,7 +115,7 @@ sql::CommandResult run_read(const std::string& file, const DbRequest& request, b
   result.statements.erase(result.statements.begin());
   for (sql::StatementResult& each : result.statements) {
     auto* const error = std::get_if<sql::SqlError>(&each.outcome);
-    if (error != nullptr && error->text == sqlite3_errstr(SQLITE_READONLY))
+    if (error != nullptr && error->text == "attempt to write a readonly database")
       error->text = "attempt to change database via query operation";
   }
   return result;

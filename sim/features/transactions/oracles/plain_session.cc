@@ -121,12 +121,7 @@ void PlainSession::inherit(const PlainSession& other) {
 }
 
 std::string PlainSession::file() {
-  sqlite3_int64 size = 0;
-  unsigned char* const bytes = sqlite3_serialize(sqlite_.handle(), "main", &size, 0);
-  CHECK(bytes != nullptr);
-  std::string copy(reinterpret_cast<const char*>(bytes), static_cast<std::size_t>(size));
-  sqlite3_free(bytes);
-  return copy;
+  return sqlite_.file();
 }
 
 // Deserializing into this connection would detach its TEMP triggers from their tables.
