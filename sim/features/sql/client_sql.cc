@@ -244,6 +244,11 @@ hrana::Statement ClientSql::counters() {
   return {.sql = "SELECT last_insert_rowid(), changes(), total_changes()"};
 }
 
+hrana::Statement ClientSql::large_query() {
+  return draw(Role::read, {"SELECT bytes FROM gen_values WHERE 0 UNION ALL SELECT zeroblob(5000#)",
+                           "SELECT hex(zeroblob(#)) || format('%.17000c', char(8364)) AS euros"});
+}
+
 hrana::Statement ClientSql::request_write() {
   constexpr char kParentAndChild[] =
       "INSERT INTO gen_values(u) VALUES(?); "

@@ -46,6 +46,8 @@ class ClientSql {
   // Statements that create and use TEMP objects. The first does not depend on the main database.
   StatementList temporary_objects();
   hrana::Statement counters();
+  // A query with a value that the server renders in several pieces.
+  hrana::Statement large_query();
   // A write that only the endpoints under /db/ can take, or whose order only they report.
   hrana::Statement request_write();
   // Queries that together show all rows and the schema.

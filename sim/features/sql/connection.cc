@@ -17,6 +17,7 @@ void Connection::send(api::Request request, bool has_session_reads, Done done) {
   done_ = std::move(done);
   delivery_ = {.oldest = committed()};
   if (has_session_reads) add_position();
+  if (has_session_reads && has_key && rng_.chance(1, 2)) aim_repeat_at_follower();
   Duration pause = microseconds(rng_.below(rng_.chance(1, 5) ? 20'000 : 500));
   // An idle transaction is suspended, and then repeated on newer rows.
   if (rng_.chance(1, 25)) pause += world_.swarm().node.streams.idle_timeout;
@@ -55,6 +56,12 @@ std::size_t Connection::draw_node() {
   return node;
 }
 
+// A stored response must cover its commit, even at a follower that has not applied that yet.
+void Connection::aim_repeat_at_follower() {
+  chosen_ = world_.leader();
+  loses_response_ = true;
+}
+
 void Connection::attempt(unsigned attempts_left) {
   node_ = std::exchange(chosen_, std::nullopt).value_or(draw_node());
   if (std::exchange(avoided_, std::nullopt) == node_) node_ = (node_ + 1) % world_.size();
@@ -62,7 +69,9 @@ void Connection::attempt(unsigned attempts_left) {
       node_, request_, world_.swarm().client_timeout, [this, attempts_left](Exchange exchange) {
         // A proxy loses some responses, so that requests with a key are often
         // repeated.
-        if (rng_.chance(1, attempts_left > 1 ? 4 : 30)) exchange = {};
+        if (loses_response_) change_node();
+        if (std::exchange(loses_response_, false) || rng_.chance(1, attempts_left > 1 ? 4 : 30))
+          exchange = {};
         if (attempts_left > 1 &&
             (exchange.fate != Fate::answered || exchange.response.status >= 500)) {
           delivery_.is_repeated = true;

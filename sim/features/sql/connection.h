@@ -38,6 +38,7 @@ class Connection {
 
  private:
   void add_position();
+  void aim_repeat_at_follower();
   std::size_t draw_node();
   void attempt(unsigned attempts_left);
   void take_position();
@@ -51,6 +52,7 @@ class Connection {
   // These belong to the request in progress.
   api::Request request_;
   bool has_session_reads_ = false;
+  bool loses_response_ = false;  // That of the first attempt.
   Delivery delivery_;
   Done done_;
 };

@@ -122,7 +122,7 @@ Feature sql_feature() {
        start_repeating_client},
       {"vector_searches",
        [](std::uint64_t seed, const Swarm& swarm) {
-         return swarm.generated_programs && Rng(seed).derive("uses vector indexes").chance(1, 10);
+         return swarm.generated_programs && Rng(seed).derive("uses vector indexes").chance(1, 6);
        },
        start_vector_client},
   };

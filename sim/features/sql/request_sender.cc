@@ -16,6 +16,8 @@ namespace {
 using hrana::Role;
 using Route = DbRequest::Route;
 
+constexpr char kReusedKey[] = "its key belongs to another request";
+
 bool is_linearizable(const DbRequest& request) {
   return request.level == "linearizable" || request.level == "strong";
 }
@@ -106,9 +108,7 @@ void RequestSender::add_flaw(DbRequest& request) {
   if (request.route == Route::queue) {
     request.key = "queued";
     request.flaw = "a queued write cannot have a key";
-  } else if (!stored_key_.empty()) {
-    request.key = std::exchange(stored_key_, "");
-    request.flaw = "its key belongs to another request";
+
   } else {
     request.key.clear();
     const char* const pragma = one_of(rng_, {"PRAGMA journal_mode = DELETE",
@@ -128,11 +128,30 @@ void RequestSender::write(StatementList texts) {
   DbRequest request = draw_request(route, std::move(texts));
   Unit& unit = client_.new_unit();
   if (!is_queued) request.key = client_.draw_key(unit);
-  if (rng_.chance(1, 20)) add_flaw(request);
+  if (rng_.chance(1, 40)) add_flaw(request);
   send(std::move(request), unit);
 }
 
+// Sends an earlier request again, with one change to what identifies it.
+void RequestSender::reuse_key(DbRequest request) {
+  hrana::Statement& text = request.texts[rng_.below(request.texts.size())];
+  const std::uint64_t change = rng_.below(6);
+  if (change == 0)
+    request.transaction = !request.transaction;
+  else if (change == 1)
+    request.noparse = !request.noparse;
+  else if (change == 2)
+    request.route = request.route == Route::execute ? Route::request : Route::execute;
+  else if (!text.arguments.empty())
+    text.arguments.front().value = std::int64_t{77};
+  else
+    text.sql += "; SELECT 1";
+  request.flaw = kReusedKey;
+  send(std::move(request));
+}
+
 void RequestSender::write_any() {
+  if (stored_ && rng_.chance(1, 8)) return reuse_key(std::exchange(stored_, std::nullopt).value());
   write(draw_texts());
 }
 
@@ -140,6 +159,8 @@ void RequestSender::read(StatementList texts, bool is_current) {
   const Route route = one_of(rng_, {Route::query, Route::query, Route::request});
   if (route == Route::query && rng_.chance(1, 10))
     insert_anywhere(texts, {client_.sql.plain_write()});
+  if (route == Route::query && rng_.chance(1, 30))
+    insert_anywhere(texts, {client_.sql.large_query()});
   DbRequest request = draw_request(route, std::move(texts));
   Unit& unit = client_.new_unit();
   if (is_current && !is_linearizable(request)) request.min_index = unit.began.value;
@@ -150,6 +171,8 @@ void RequestSender::read(StatementList texts, bool is_current) {
 void RequestSender::read_any() {
   StatementList texts(rng_.between(1, 3));
   std::ranges::generate(texts, [this] { return client_.sql.query(); });
+  // A text returns the rows of its last statement.
+  if (rng_.chance(1, 10)) texts.back().sql = "SELECT 0; " + texts.back().sql;
   if (rng_.chance(1, 8)) insert_anywhere(texts, client_.sql.setting());
   if (rng_.chance(1, 16)) insert_anywhere(texts, {{.sql = one_of(rng_, {"", "-- nothing"})}});
   read(std::move(texts), rng_.chance(1, 2));
@@ -157,7 +180,8 @@ void RequestSender::read_any() {
 
 // A tag in the SQL makes each text new to the statement cache, so it is often a surplus argument.
 void RequestSender::add_tag(DbRequest& request, const Unit& unit) {
-  if (request.route == Route::query) return;
+  // A request that reuses a key keeps its old tag, which would otherwise be a second change.
+  if (request.route == Route::query || request.flaw == kReusedKey) return;
   const bool is_queued = request.route == Route::queue;
   for (hrana::Statement& text : request.texts) {
     if (text.sql.empty() && !is_queued) continue;
@@ -192,9 +216,10 @@ void RequestSender::record(Unit& unit, const Connection::Delivery& delivery) {
   if (answer.outcome != check::Outcome::ok && !is_error_of_statements(answer.error)) {
     if (answer.outcome == check::Outcome::fail && !delivery.is_repeated)
       unit.claim = Unit::Claim::no_effect;
-    if (response.status == 400 && request.flaw.empty())
-      client_.report("unexpected response", fmt::format("the valid request {} got status 400: {}",
-                                                        request.target(), response.body));
+    if ((response.status == 400 || response.status == 422) && request.flaw.empty())
+      client_.report("unexpected response",
+                     fmt::format("the valid request {} got status {}: {}", request.target(),
+                                 response.status, response.body));
     return;
   }
   if (!request.flaw.empty())
@@ -208,8 +233,9 @@ void RequestSender::record(Unit& unit, const Connection::Delivery& delivery) {
   unit.newest = delivery.newest;
   if (request.route == Route::query || !request.has_write()) return;
   acknowledge(unit, delivery);
-  if (!client_.world.swarm().expires_keys && !response.body.contains("disk is full"))
-    stored_key_ = request.key;
+  if (!request.key.empty() && !client_.world.swarm().expires_keys &&
+      !response.body.contains("disk is full"))
+    stored_ = request;
 }
 
 }  // namespace lockstep::sim::generated

@@ -2,7 +2,7 @@
 // parameters. Each request is one unit, and ends with Client::on_done.
 #pragma once
 
-#include <string>
+#include <optional>
 
 #include "sim/features/sql/client.h"
 #include "sim/features/sql/db_request.h"
@@ -28,13 +28,14 @@ class RequestSender {
   void insert_anywhere(StatementList& texts, const StatementList& more);
   DbRequest draw_request(DbRequest::Route route, StatementList texts);
   void add_flaw(DbRequest& request);
+  void reuse_key(DbRequest request);
   void add_tag(DbRequest& request, const Unit& unit);
   void send(DbRequest request, Unit& unit);
   void record(Unit& unit, const Connection::Delivery& delivery);
 
   Client& client_;
   Rng rng_;
-  std::string stored_key_;  // The key of an earlier request, which the cluster still has.
+  std::optional<DbRequest> stored_;  // An earlier request, whose key the cluster still has.
 };
 
 }  // namespace lockstep::sim::generated

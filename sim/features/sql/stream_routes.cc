@@ -22,6 +22,7 @@ RoutedCall::RoutedCall(hrana::Call call, Rng& rng) : call_(std::move(call)) {
     version_1_type_ = first == Type::batch ? "batch" : "execute";
   } else {
     if (rng.chance(1, 3)) call_.endpoint = hrana::Call::Endpoint::v2;
+    call_.asks_for_facts = rng.chance(1, 4);
     if (call_.closes() && rng.chance(1, 6)) store_sql();
   }
 }
@@ -33,13 +34,11 @@ void RoutedCall::store_sql() {
     stores.push_back({.kind = hrana::Operation::Kind::store_sql, .sql_id = id, .sql = sql});
     return id;
   };
-  // The first two texts of the call stay below every limit on stored SQL.
   hrana::Operation& operation = call_.operations.front();
   if (operation.kind == hrana::Operation::Kind::sequence) {
     operation.sql_id = store(operation.sql);
   } else {
-    for (hrana::Step& step : operation.steps)
-      if (stores.size() < 2) step.sql_id = store(step.statement.sql);
+    for (hrana::Step& step : operation.steps) step.sql_id = store(step.statement.sql);
   }
   stored_ = stores.size();
   call_.operations.insert(call_.operations.begin(), stores.begin(), stores.end());

@@ -133,6 +133,9 @@ void StreamSender::call(hrana::Call call, Then then) {
         if (delivery.exchange.fate != Fate::answered) return then(delivery, std::nullopt);
         Result<hrana::Reply> reply = routed.decode(delivery.exchange.response);
         if (!reply) return client_.report("Hrana protocol violated", reply.error().text);
+        if (reply->error.code == "INVALID_REQUEST" || reply->error.code == "IDEMPOTENCY_KEY_REUSED")
+          return client_.report("unexpected response",
+                                "a valid request got " + reply->error.text());
         baton_ = reply->baton;
         then(delivery, std::move(*reply));
       });

@@ -51,7 +51,7 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
 
   static constexpr Rule kRule{"query result differs from plain SQLite"};
   static constexpr std::uint64_t kTables = 2;
-  static constexpr unsigned kRequestsMax = 250;
+  static constexpr unsigned kRequestsMax = 150;
   static constexpr int kStepsResolution = 50;
   static constexpr std::string_view kAbsent = "absent";
 
@@ -68,7 +68,7 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
     const std::uint64_t choice = rng_.below(8);
     if (choice < 2) return write(table);
     const VectorTable::Search search = table.search();
-    const bool writes = choice >= 6 || rng_.chance(1, 3);
+    const bool writes = choice >= 5 || rng_.chance(1, 3);
     if (choice >= 5) bisection_ = Bisection{search, writes};
     choice < 4 ? search_on_stream(search, writes) : search_in_request(search, writes);
   }
