@@ -42,7 +42,8 @@ std::vector<std::string> zero_counts(const SweepReport& report, std::uint64_t se
   if (!report.tries_all) return {};
   auto names = report.coverage.missing(seeds);
   for (std::size_t i = 0; i < kActs; ++i)
-    if (report.counts[i].ok == 0) names.emplace_back(act_name(static_cast<Act>(i)));
+    if (report.counts[i].ok == 0 && !is_generator_alias(static_cast<Act>(i)))
+      names.emplace_back(act_name(static_cast<Act>(i)));
   return names;
 }
 

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "sim/clients/any_request.h"
-#include "sim/clients/evolution.h"
 #include "sim/clients/queued.h"
 #include "sim/clients/transactions.h"
 #include "sim/machine/util/excluded.h"
@@ -72,7 +71,6 @@ std::string body_of(const Task& task, std::size_t keys) {
           R"j([["INSERT INTO noise(tag, p, s) VALUES(?, ?, abs(random()) % 1000 + {})", {}, "{}"]])j",
           slow_zero(task), task.value, padding(task));
     case Act::evolve:
-      return evolution_step(task.seed);
     case Act::transaction:
     case Act::any:
     case Act::queue:
@@ -205,10 +203,6 @@ api::Request setup_request() {
 "CREATE TABLE IF NOT EXISTS queued(id INTEGER PRIMARY KEY, tag INTEGER NOT NULL)",
 "INSERT OR IGNORE INTO counter(id, n) VALUES(1, 0), (2, 0)",
 "INSERT OR IGNORE INTO bank(id, balance) VALUES(1, 100), (2, 100), (3, 100)"])j");
-}
-
-api::Request evolution_request() {
-  return post("/db/execute?transaction&timeout=1s", evolution_setup());
 }
 
 api::Request transactions_request() {

@@ -2,8 +2,8 @@
 // for the record that is judged at the end.
 //
 // Tables: kv (registers with unique values), counter (one number that only grows), bank (transfers
-// keep the sum), noise (rows full of what replicas could disagree on), and those of evolution.h,
-// transactions.h and queued.h.
+// keep the sum), noise (rows full of what replicas could disagree on), and those of transactions.h
+// and queued.h.
 #pragma once
 
 #include <array>
@@ -94,9 +94,13 @@ struct Task {
   bool has_key = false;
 };
 
+// Whether only plans have this operation, which sim/features/sql/generated_programs.h carries out.
+inline bool is_generator_alias(Act act) {
+  return act == Act::evolve;
+}
+
 api::Request setup_request();
-// The same for Act::evolve, Act::transaction, and Act::any or Act::order.
-api::Request evolution_request();
+// The same for Act::transaction, and Act::any or Act::order.
 api::Request transactions_request();
 api::Request any_setup_request(Act act);
 // Adds a row of so many bytes. May be repeated.

@@ -29,7 +29,7 @@ PlanStep operation_step(const Task& task, bool unified) {
   step.set(Param::rounds, static_cast<std::int64_t>(task.rounds));
   step.set(Param::db_timeout, task.db_timeout);
   const bool is_generated = is_one_of(act, {Act::any, Act::order});
-  const bool has_seed = is_generated || act == Act::evolve || act > Act::order;
+  const bool has_seed = is_generated || act > Act::order;
   if (has_seed) step.set(Param::seed, static_cast<std::int64_t>(task.seed));
   if (!is_generated && act != Act::queue && !is_interactive(act)) step.set(Param::unified, unified);
   if (is_one_of(act, {Act::write, Act::cas, Act::read, Act::transfer}))

@@ -81,13 +81,6 @@ bool met_a_bound(const std::string& answer) {
          answer.contains("database or disk is full") || answer.contains("rolled back (");
 }
 
-std::int64_t last_plan_row(PlainSqlite& plain) {
-  const std::string query = fmt::format("SELECT coalesce(max(id), 0) FROM {}", PlanRows::kTable);
-  const sql::StatementResult result = plain.read({query, {}});
-  const auto* const rows = std::get_if<sql::Rows>(&result.outcome);
-  return rows == nullptr ? 0 : std::get<std::int64_t>(rows->cells.at(0));
-}
-
 bool is_load(const wire::Command& command) {
   return wire::load_form(command).has_value();
 }
@@ -212,11 +205,8 @@ Differential::Unknown Differential::follow(const wire::Command& command, const E
       has_few_steps_ || command.db_timeout > Duration::zero() || !is_plenty(command.room);
   if (is_bounded && met_a_bound(said) && excluded("writes that hit a resource limit"))
     return is_all_or_nothing(command) ? Unknown::counters : Unknown::all;
-  const bool adds_plan_rows = PlanRows::may_add_rows(command);
-  const std::int64_t last_before = adds_plan_rows ? last_plan_row(*plain_) : 0;
   const std::string right = text_of(
       plain_->run(command, write.reserved.empty() ? KeyChoice() : keys_above(write.reserved)));
-  if (adds_plan_rows) plan_rows_.note(command, last_before, last_plan_row(*plain_));
   const auto optimizes = [](const wire::Statement& each) { return each.sql == "PRAGMA optimize"; };
   if (std::ranges::any_of(command.statements, optimizes) && excluded("query plans of writes"))
     return Unknown::all;
@@ -259,14 +249,6 @@ Result<std::string> Differential::table_difference() {
   auto found = PlainSqlite(std::move(bytes)).tables();
   for (auto& [name, rows] : plain_->tables()) {
     if (name.starts_with(kHranaPrefix) || name.starts_with(kGeneratedPrefix)) continue;
-    if (name == PlanRows::kTable && excluded("query plans of writes")) {
-      plan_rows_.hide_values(found[name]);
-      plan_rows_.hide_values(rows);
-    }
-    if (name == "e1" && excluded("query plans of writes")) {
-      hide_choice_of_joined_row(found[name]);
-      hide_choice_of_joined_row(rows);
-    }
     violations_.judged("rows differ from plain SQLite");
     // The change workload fills these with CREATE TABLE AS SELECT, so the query plan decides which
     // row gets which ID. A connection that has created an index may plan unlike a new one.

@@ -14,7 +14,6 @@
 #include "sim/oracles/entry_lineage.h"
 #include "sim/oracles/key_oracle.h"
 #include "sim/oracles/plain_sqlite.h"
-#include "sim/oracles/plan_rows.h"
 #include "sim/oracles/violation.h"
 #include "sim/oracles/write_oracle.h"
 #include "sql/database.h"
@@ -77,7 +76,6 @@ class Differential {
   std::unique_ptr<sql::Database> database_;
   std::optional<PlainSqlite> plain_;
   KeyOracle keys_;
-  PlanRows plan_rows_;
   std::set<std::uint64_t> seed_halves_;
 };
 

@@ -117,6 +117,8 @@ Result<Swarm> plan_swarm(const Plan& plan) {
                   fmt::format("line {}: no workload is named '{}'; expected one of {}", step.line,
                               check::printable(step.name), fmt::join(workload_names(), ", ")));
   }
+  // The generator creates its own tables, and the clients of a scenario must not draw its aliases.
+  swarm.weight_of(Act::evolve) = 0;
   if (swarm.draws(Act::any)) limit_generated_sql(swarm);
   return swarm;
 }

@@ -14,6 +14,7 @@
 #include "sim/faults/fault_injector.h"
 #include "sim/faults/operations.h"
 #include "sim/faults/triggers.h"
+#include "sim/features/sql/generated_programs.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/plan/node_names.h"
 #include "sim/run/calm.h"
@@ -246,6 +247,11 @@ class Player {
     --operations_due_;
     if (user_clients_) return user_clients_->perform(step);
     Operation operation = operation_of(step);
+    if (is_generator_alias(operation.task.act)) {
+      if (!world_.swarm().draws(Act::any)) return invoke_generator(step);
+      // The SQL grammar reads and analyzes every table, so the generator cannot run beside it.
+      operation.task.act = Act::any;
+    }
     // A read must not wait for an entry that this run never writes.
     operation.task.min_index =
         std::min<std::uint64_t>(operation.task.min_index, world_.raft_oracle().committed().size());
@@ -255,6 +261,11 @@ class Player {
       client = clients_.end() - 1;
     }
     (*client)->perform(std::move(operation));
+  }
+
+  void invoke_generator(const PlanStep& step) {
+    if (recorder_ != nullptr) recorder_->add(step);
+    send_generated_schema_change(world_, step.node());
   }
 
   void inject(PlanStep step, const Cause& cause) {

@@ -36,7 +36,7 @@ enum class Act : std::uint8_t {
   transfer,
   read_bank,
   insert_random,
-  evolve,       // sim/clients/evolution.h
+  evolve,       // See is_generator_alias().
   transaction,  // sim/clients/transactions.h
   any,          // sim/clients/any_request.h
   queue,        // sim/clients/queued.h

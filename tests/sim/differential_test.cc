@@ -5,7 +5,6 @@
 #include "api/json/json_request.h"
 #include "base/bugs.h"
 #include "sim/clients/any_request.h"
-#include "sim/clients/evolution.h"
 #include "tests/sim/support/lone_leader.h"
 
 namespace lockstep::sim {
@@ -33,12 +32,6 @@ class Both {
     if (lie) write.result = *lie;
     leader_.report(write, differential_);
   }
-  // The leader reports `body`, but executes `instead`.
-  void betray(std::string_view body, std::string_view instead) {
-    ExecutedWrite write = leader_.execute(stamped(instead));
-    write.command = stamped(body);
-    leader_.report(write, differential_);
-  }
   // Empty: they agree.
   std::string verdict() {
     EXPECT_TRUE(differential_.compare_rows());
@@ -46,13 +39,6 @@ class Both {
   }
 
  private:
-  std::string stamped(std::string_view body) {
-    std::string command = api::parse_statements(body, {.kind = wire::CommandKind::execute}).value();
-    last_ = last_.next();
-    wire::stamp_command(command, {{1'700'000'000'123}, {last_.value, ~last_.value}, foreign_keys_});
-    return command;
-  }
-
   bool foreign_keys_;
   LogIndex last_;
   Violations violations_;
@@ -153,30 +139,6 @@ TEST(Differential, a_wrong_answer_is_seen) {
   Both both(false);
   both.ask("execute", R"j(["CREATE TABLE t(a)"])j", sql::whole_error("something else"));
   EXPECT_TRUE(both.verdict().starts_with("write result differs from plain SQLite"));
-}
-
-TEST(Differential, only_the_rows_that_a_plan_chooses_may_have_other_values) {
-  constexpr char kByPlan[] = R"j(["INSERT INTO er(x, y) SELECT e1.a, e2.a FROM e1, e2 LIMIT 3"])j";
-  constexpr char kSorted[] =
-      R"j(["INSERT INTO er(x, y) SELECT b, count(*) FROM e2 GROUP BY b LIMIT 3"])j";
-  constexpr char kOtherRows[] = R"j(["INSERT INTO er(x, y) SELECT 7, 7 FROM e1 LIMIT 3"])j";
-  Both both(false);
-  both.ask("execute", evolution_setup());
-  both.betray(kByPlan, kOtherRows);
-  EXPECT_EQ(both.verdict(), "");
-  both.ask("execute", R"(["DELETE FROM er"])");
-  both.betray(kSorted, kOtherRows);
-  EXPECT_TRUE(both.verdict().starts_with("rows differ from plain SQLite: table er"));
-}
-
-TEST(Differential, an_update_from_a_join_may_use_any_matching_row_but_no_other) {
-  constexpr char kJoin[] = R"(["UPDATE e1 SET c = u.a FROM e2 AS u WHERE u.b = e1.b"])";
-  Both both(false);
-  both.ask("execute", evolution_setup());
-  both.betray(kJoin, R"(["UPDATE e1 SET c = 14 + b"])");
-  EXPECT_EQ(both.verdict(), "");
-  both.betray(kJoin, R"(["UPDATE e1 SET c = 15 + b"])");
-  EXPECT_TRUE(both.verdict().starts_with("rows differ from plain SQLite: table e1"));
 }
 
 TEST(Differential, wrong_rows_behind_a_right_answer_are_seen) {

@@ -234,7 +234,6 @@ bool set_up(World& world, Duration bound, Duration timeout) {
          (ballast == 0 || insist_on_setup(world, bound, timeout, ballast_request(ballast))) &&
          for_act(Act::any, any_setup_request(Act::any)) &&
          for_act(Act::order, any_setup_request(Act::order)) &&
-         for_act(Act::evolve, evolution_request()) &&
          (!world.swarm().has_lists() ||
           insist_on_setup(world, bound, timeout, transactions_request()));
 }

@@ -26,9 +26,7 @@ void draw_executor(Rng rng, Swarm& swarm) {
 }
 
 void draw_sql_acts(const Rng& rng, Swarm& swarm) {
-  Rng evolution = rng.derive("evolution");
-  if (evolution.chance(1, 3)) swarm.weight_of(Act::evolve) = 40;
-  swarm.reopens = evolution.chance(1, 4);
+  swarm.reopens = rng.derive("reopens").chance(1, 4);
   // Rarely, and not for long: each change of the schema has SQLite parse all of it again,
   // everywhere.
   if (rng.derive("any request").chance(1, 30)) {
@@ -66,7 +64,6 @@ void draw_generated_programs(Rng rng, Swarm& swarm) {
   // The SQL grammar reads and analyzes every table. Seeds with the Hrana clients are dear already.
   if (swarm.draws(Act::any) || !rng.chance(swarm.hrana_clients ? 2 : 9, 10)) return;
   swarm.generated_programs = true;
-  swarm.weight_of(Act::evolve) = 0;  // It analyzes every table too.
   if (swarm.hrana_clients) return;
   if (rng.chance(1, 2)) swarm.clients = std::min<std::size_t>(swarm.clients, 3);
   swarm.node.database.foreign_keys = rng.chance(1, 2);
@@ -78,8 +75,7 @@ void draw_generated_programs(Rng rng, Swarm& swarm) {
 Feature sql_feature() {
   Feature feature{.name = "sql"};
   feature.is_subject = [](const Swarm& swarm) {
-    return swarm.generated_programs || swarm.draws(Act::any) || swarm.draws(Act::order) ||
-           swarm.draws(Act::evolve);
+    return swarm.generated_programs || swarm.draws(Act::any) || swarm.draws(Act::order);
   };
   feature.draw = [](const Rng& rng, Swarm& swarm) {
     draw_executor(rng.derive("executor"), swarm);

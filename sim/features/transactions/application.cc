@@ -71,7 +71,7 @@ Shared::Shared(World& of)
       options(transcript_options_of(of.swarm())),
       limits(of.swarm()),
       watch(of, std::min(options.limits.idle_timeout, options.owner_silence)),
-      generator(of.rng().derive("Hrana statements"), !of.swarm().draws(Act::evolve)) {
+      generator(of.rng().derive("Hrana statements")) {
   generator.add_large_results(
       limits.response_bytes.value_or(limits.stored_response_bytes.value_or(0)));
 }

@@ -164,11 +164,10 @@ void ProgramClient::note_commit(const std::optional<Reply>& reply) {
     run().is_locking = true;
 }
 
-// With the statistics of an ANALYZE, SQLite may prefer a scan of a small table to its index.
 void ProgramClient::check_conflict() {
   constexpr Rule kNeedless{"needless conflict"};
   World& world = shared_.world;
-  if (!program_->is_independent || run().seen.empty() || world.swarm().draws(Act::evolve)) return;
+  if (!program_->is_independent || run().seen.empty()) return;
   const Transaction& transaction = stream_->transactions().back();
   if (transaction.may_be_locking() || may_change_leader(transaction.began, transaction.ended))
     return;

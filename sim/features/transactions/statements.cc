@@ -315,7 +315,7 @@ Drafts SqlGenerator::action(bool only_reads) {
 
 Drafts SqlGenerator::schema_change() {
   const std::int64_t column = draw(1, 3);
-  switch (rng_.below(may_rename_ ? 7 : 6)) {
+  switch (rng_.below(7)) {
     case 0:
     case 5:
       return {ddl("DROP TABLE", "hr_extra")};
@@ -326,7 +326,8 @@ Drafts SqlGenerator::schema_change() {
     case 3:
       return {ddl("CREATE UNIQUE INDEX", "hr_extra_op ON hr_extra(op)")};
     case 6:
-      // This is how GORM changes a column.
+      // This is how GORM changes a column. RENAME checks the whole schema, so no other workload
+      // may leave a view or a trigger without its table.
       return {
           ddl("CREATE TABLE", "IF NOT EXISTS hr_extra__temp(id INTEGER PRIMARY KEY, op BIGINT)"),
           writing("INSERT INTO hr_extra__temp SELECT id, ? FROM hr_extra", {tag()}),

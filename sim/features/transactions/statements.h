@@ -31,8 +31,7 @@ struct Draft {
 // All clients of a run share one generator, which must outlive the drafts.
 class SqlGenerator {
  public:
-  // ALTER TABLE ... RENAME checks the whole schema, so it needs a schema that is always valid.
-  SqlGenerator(Rng rng, bool may_rename) : rng_(rng), may_rename_(may_rename) {}
+  explicit SqlGenerator(Rng rng) : rng_(rng) {}
 
   // From now on, some reads and writes have results of about this size.
   void add_large_results(std::uint64_t bytes) { large_bytes_ = bytes; }
@@ -92,7 +91,6 @@ class SqlGenerator {
   std::int64_t tag() { return next_tag_++; }
 
   Rng rng_;
-  const bool may_rename_;
   std::uint64_t large_bytes_ = 0;
   std::uint64_t focus_kind_ = 0;
   std::int64_t focus_row_ = 1;
