@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "base/rng.h"
-#include "sim/clients/orders.h"
 #include "sim/clients/sql_grammar.h"
 
 namespace lockstep::sim {
@@ -86,19 +85,19 @@ constexpr std::array kOdd = {
 
 }  // namespace
 
-std::string any_setup(Act act) {
+std::string any_setup() {
   std::string body = "[";
-  for (const std::string& statement : act == Act::any ? grammar_schema() : orders_schema()) {
+  for (const std::string& statement : grammar_schema()) {
     if (body.size() > 1) body += ",";
     body += sim::quoted(statement);
   }
   return body + "]";
 }
 
-AnyRequest any_request(Act act, std::uint64_t seed, Duration timeout) {
+AnyRequest any_request(std::uint64_t seed, Duration timeout) {
   Rng rng = Rng(seed).derive("any request");
   AnyRequest any;
-  if (act == Act::any && rng.chance(1, 10)) {
+  if (rng.chance(1, 10)) {
     const Odd& odd = kOdd[rng.below(kOdd.size())];
     any.request = {.method = odd.method, .target = odd.target, .headers = {}, .body = odd.body};
     any.request.headers.emplace_back("content-type", "application/json");
@@ -133,11 +132,7 @@ AnyRequest any_request(Act act, std::uint64_t seed, Duration timeout) {
   any.request = {.method = "POST",
                  .target = std::move(target),
                  .headers = {{"content-type", "application/json"}},
-                 .body = act == Act::any ? body_of(rng) : orders_body(rng)};
-  if (act == Act::order && endpoint >= 3 && rng.chance(endpoint == 4 ? 3 : 1, 4))
-    any.request.body = orders_questions(rng);
-  if (act == Act::order && rng.chance(1, 3))
-    any.request.headers.emplace_back("idempotency-key", fmt::format("order {}", seed));
+                 .body = body_of(rng)};
   return any;
 }
 

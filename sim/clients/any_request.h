@@ -10,7 +10,6 @@
 #include "api/handler.h"
 #include "api/json/json_response.h"
 #include "base/time.h"
-#include "sim/world/swarm.h"
 
 namespace lockstep::sim {
 
@@ -23,9 +22,9 @@ struct AnyRequest {
   api::RenderOptions render;
 };
 
-// The same for the same seed. Act::any has the whole grammar, Act::order that of orders.h.
-AnyRequest any_request(Act act, std::uint64_t seed, Duration timeout);
+// The same for the same seed.
+AnyRequest any_request(std::uint64_t seed, Duration timeout);
 // The body of one request that makes what the statements work with. It may be repeated.
-std::string any_setup(Act act);
+std::string any_setup();
 
 }  // namespace lockstep::sim

@@ -132,8 +132,6 @@ Task Client::draw_task() {
   if (task.act == Act::transfer) task.key = static_cast<std::int64_t>(rng_.between(1, kAccounts));
   task.value = ++record_.last_value;
   task.seed = rng_.next();
-  // Some orders have a key, and are done once however often they come.
-  if (task.act == Act::order) task.seed = last_order_ = rng_.chance(1, 6) ? last_order_ : task.seed;
   // Every fourth wants to read its own writes, wherever it asks.
   if (task.value % 4 == 0) task.min_index = newest_index_;
   const std::size_t bytes = world_.swarm().long_write_bytes;
@@ -270,11 +268,10 @@ void Client::answered(Call call, const Exchange& exchange) {
 
 void Client::keep_read(const Call& call, const Exchange& exchange, const Answer& answer) {
   const Task& task = call.task;
-  const bool of_grammar = task.act == Act::any || task.act == Act::order;
-  if (!of_grammar || answer.outcome != check::Outcome::ok) return;
+  if (task.act != Act::any || answer.outcome != check::Outcome::ok) return;
   if (answer.raft_index && !call.request.target.starts_with("/db/query")) return;
   // A node that starts goes back to its last durable point.
-  record_.reads.push_back({.answer = {task.act, task.seed, exchange.response.body},
+  record_.reads.push_back({.answer = {any_request(task.seed, seconds(1)), exchange.response.body},
                            .first = call.starts == world_.starts() ? call.applied : LogIndex{},
                            .last = LogIndex{world_.raft_oracle().committed().size()}});
 }

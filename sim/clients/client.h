@@ -127,7 +127,6 @@ class Client {
   const bool in_step_;              // with all other clients
   std::size_t home_;                // a node it likes, so that sessions meet one node often
   std::uint64_t newest_index_ = 0;  // of its writes that were answered
-  std::uint64_t last_order_ = 0;    // its seed
   std::map<std::int64_t, std::int64_t> last_seen_;  // per key: what to expect in a cas
 };
 

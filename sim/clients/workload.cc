@@ -151,7 +151,7 @@ void add_write(const Observed& seen, check::Operation operation, Record& record)
 
 std::optional<std::string> add_any(const Observed& seen, Record& record) {
   const Task& task = seen.task;
-  const AnyRequest asked = any_request(task.act, task.seed, seconds(1));
+  const AnyRequest asked = any_request(task.seed, seconds(1));
   const Answer& answer = seen.answer;
   auto& count = record.counts[static_cast<std::size_t>(task.act)];
   if (seen.exchange.fate != Fate::answered) {
@@ -177,10 +177,9 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
   const bool is_judged =
       asked.is_judged && answer.raft_index && answer.outcome == check::Outcome::ok;
   if (is_judged)
-    record.given.emplace(
-        *answer.raft_index,
-        GivenAnswer{task.act, task.seed, seen.exchange.response.body,
-                    TimePoint(Duration(seen.called)), TimePoint(Duration(seen.returned))});
+    record.given.emplace(*answer.raft_index, GivenAnswer{asked, seen.exchange.response.body,
+                                                         TimePoint(Duration(seen.called)),
+                                                         TimePoint(Duration(seen.returned))});
   return std::nullopt;
 }
 
@@ -209,8 +208,8 @@ api::Request transactions_request() {
   return post("/db/execute?transaction&timeout=1s", transactions_setup());
 }
 
-api::Request any_setup_request(Act act) {
-  return post("/db/execute?transaction&timeout=1s", any_setup(act));
+api::Request any_setup_request() {
+  return post("/db/execute?transaction&timeout=1s", any_setup());
 }
 
 api::Request ballast_request(std::size_t bytes) {
@@ -221,8 +220,7 @@ api::Request ballast_request(std::size_t bytes) {
 
 api::Request make_request(const Task& task, std::size_t keys, Duration timeout, bool unified) {
   if (task.act == Act::transaction) return transaction_request(task, timeout, unified);
-  if (task.act == Act::any || task.act == Act::order)
-    return any_request(task.act, task.seed, timeout).request;
+  if (task.act == Act::any) return any_request(task.seed, timeout).request;
   if (task.act == Act::queue) return queued_request(task, timeout);
   const std::string wait = milliseconds_text(timeout);
   if (task.by_backup) {
@@ -262,7 +260,7 @@ api::Request dump_request(const std::string& sql, check::Level level) {
 
 std::optional<std::string> add_to_record(const Observed& seen, Record& record) {
   const Task& task = seen.task;
-  if (task.act == Act::any || task.act == Act::order) return add_any(seen, record);
+  if (task.act == Act::any) return add_any(seen, record);
   if (task.act == Act::queue) return add_queued(seen, record);
   const Answer& answer = seen.answer;
   if (task.act == Act::transaction) return add_transaction(seen, record);

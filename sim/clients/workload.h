@@ -18,6 +18,7 @@
 #include "sim/check/history/history.h"
 #include "sim/check/txn/lists.h"
 #include "sim/clients/answer.h"
+#include "sim/clients/any_request.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
@@ -39,8 +40,7 @@ struct Increments {
 
 // An answer to a request of any_request.h.
 struct GivenAnswer {
-  Act act = Act::any;
-  std::uint64_t request = 0;  // its seed
+  AnyRequest asked;
   std::string body;
   TimePoint sent = {};
   TimePoint received = {};
@@ -96,13 +96,13 @@ struct Task {
 
 // Whether only plans have this operation, which sim/features/sql/generated_programs.h carries out.
 inline bool is_generator_alias(Act act) {
-  return act == Act::evolve;
+  return act == Act::evolve || act == Act::order;
 }
 
 api::Request setup_request();
-// The same for Act::transaction, and Act::any or Act::order.
+// The same for Act::transaction and Act::any.
 api::Request transactions_request();
-api::Request any_setup_request(Act act);
+api::Request any_setup_request();
 // Adds a row of so many bytes. May be repeated.
 api::Request ballast_request(std::size_t bytes);
 api::Request make_request(const Task& task, std::size_t keys, Duration timeout, bool unified);

@@ -28,8 +28,8 @@ PlanStep operation_step(const Task& task, bool unified) {
   step.set(Param::backup, task.by_backup).set(Param::idempotent, task.has_key);
   step.set(Param::rounds, static_cast<std::int64_t>(task.rounds));
   step.set(Param::db_timeout, task.db_timeout);
-  const bool is_generated = is_one_of(act, {Act::any, Act::order});
-  const bool has_seed = is_generated || act > Act::order;
+  const bool is_generated = act == Act::any;
+  const bool has_seed = is_generated || is_interactive(act);
   if (has_seed) step.set(Param::seed, static_cast<std::int64_t>(task.seed));
   if (!is_generated && act != Act::queue && !is_interactive(act)) step.set(Param::unified, unified);
   if (is_one_of(act, {Act::write, Act::cas, Act::read, Act::transfer}))

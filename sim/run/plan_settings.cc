@@ -118,7 +118,7 @@ Result<Swarm> plan_swarm(const Plan& plan) {
                               check::printable(step.name), fmt::join(workload_names(), ", ")));
   }
   // The generator creates its own tables, and the clients of a scenario must not draw its aliases.
-  swarm.weight_of(Act::evolve) = 0;
+  swarm.weight_of(Act::evolve) = swarm.weight_of(Act::order) = 0;
   if (swarm.draws(Act::any)) limit_generated_sql(swarm);
   return swarm;
 }

@@ -265,7 +265,8 @@ class Player {
 
   void invoke_generator(const PlanStep& step) {
     if (recorder_ != nullptr) recorder_->add(step);
-    send_generated_schema_change(world_, step.node());
+    if (step.verb == Verb::schema_change) return send_generated_schema_change(world_, step.node());
+    send_generated_write(world_, step.node());
   }
 
   void inject(PlanStep step, const Cause& cause) {

@@ -40,7 +40,7 @@ enum class Act : std::uint8_t {
   transaction,  // sim/clients/transactions.h
   any,          // sim/clients/any_request.h
   queue,        // sim/clients/queued.h
-  order,        // sim/clients/orders.h
+  order,        // See is_generator_alias().
   // sim/clients/interactive/
   interactive_lists,
   interactive_bank,

@@ -48,25 +48,20 @@ class Both {
   Differential differential_{violations_, {}, options_};
 };
 
-std::string verdict_on_grammar(Act act, std::uint64_t seed) {
+std::string verdict_on_grammar(std::uint64_t seed) {
   Both both(seed % 2 == 0);
-  both.ask("execute?transaction", any_setup(act));
+  both.ask("execute?transaction", any_setup());
   Rng rng(seed);
   for (int i = 0; i < 100; ++i) {
-    const AnyRequest any = any_request(act, rng.next(), seconds(1));
+    const AnyRequest any = any_request(rng.next(), seconds(1));
     if (any.status == 0) both.ask(any.request.target, any.request.body);
   }
   return both.verdict();
 }
 
-TEST(Differential, orders_do_what_they_do_in_plain_sqlite) {
-  for (std::uint64_t seed = 1; seed <= 20; ++seed)
-    EXPECT_EQ(verdict_on_grammar(Act::order, seed), "") << "seed " << seed;
-}
-
 TEST(Differential, the_whole_grammar_does_what_it_does_in_plain_sqlite) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed)
-    EXPECT_EQ(verdict_on_grammar(Act::any, seed), "") << "seed " << seed;
+    EXPECT_EQ(verdict_on_grammar(seed), "") << "seed " << seed;
 }
 
 TEST(Differential, total_changes_counts_the_rows_of_one_request) {
@@ -85,7 +80,8 @@ TEST(Differential, a_statement_behind_a_pragma_keeps_its_error) {
 
 TEST(Differential, foreign_keys_can_be_deferred_before_a_transaction_begins) {
   Both both(true);
-  both.ask("execute", any_setup(Act::order));
+  both.ask("execute", R"j(["CREATE TABLE buyer(id INTEGER PRIMARY KEY)",
+                           "CREATE TABLE note(buyer REFERENCES buyer)"])j");
   both.ask("execute",
            R"j(["PRAGMA defer_foreign_keys=1", "BEGIN", "INSERT INTO note(buyer) VALUES(1)",
                            "INSERT INTO buyer(id) VALUES(1)", "COMMIT"])j");

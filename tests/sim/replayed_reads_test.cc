@@ -10,26 +10,16 @@
 namespace lockstep::sim {
 namespace THIS_FILE {
 
-// Of a request for just these statements, without a time limit and in the usual form.
-std::uint64_t seed_of(std::string_view body, bool transaction) {
-  for (std::uint64_t seed = 1;; ++seed) {
-    const api::Request request = any_request(Act::order, seed, seconds(1)).request;
-    const bool is_plain =
-        !request.target.contains("db_timeout") && !request.target.contains("associative");
-    if (is_plain && request.body == body && request.target.contains("transaction") == transaction)
-      return seed;
-  }
-}
-
 // Of a read that asks twice for the only buyer, whose id is the index of the newest entry.
 bool passes(const std::string& one, const std::string& two, bool transaction = false) {
-  const std::uint64_t seed = seed_of(
-      R"(["SELECT * FROM buyer ORDER BY id","SELECT * FROM buyer ORDER BY id"])", transaction);
+  AnyRequest asked;
+  asked.request.target = transaction ? "/db/query?level=none&transaction" : "/db/query";
+  asked.request.body = R"(["SELECT * FROM buyer ORDER BY id","SELECT * FROM buyer ORDER BY id"])";
   const std::string body = R"({"results":[)" + one + "," + two + "]}";
   Violations violations;
   LoneLeader leader({});
   Differential both(violations, {}, {});
-  ReplayedReads reads(violations, {}, {{{Act::order, seed, body}, LogIndex{2}, LogIndex{3}}});
+  ReplayedReads reads(violations, {}, {{{asked, body}, LogIndex{2}, LogIndex{3}}});
   for (std::uint64_t index = 1; index <= 4; ++index) {
     const char* const text = index == 1 ? "CREATE TABLE buyer(id INT); INSERT INTO buyer VALUES(1)"
                                         : "UPDATE buyer SET id = id + 1";

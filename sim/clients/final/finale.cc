@@ -226,14 +226,11 @@ bool insist_on_setup(World& world, Duration bound, Duration timeout, const api::
 }  // namespace
 
 bool set_up(World& world, Duration bound, Duration timeout) {
-  const auto for_act = [&](Act act, const api::Request& request) {
-    return !world.swarm().draws(act) || insist_on_setup(world, bound, timeout, request);
-  };
   const std::size_t ballast = world.swarm().ballast_bytes;
   return insist_on_setup(world, bound, timeout, setup_request()) &&
          (ballast == 0 || insist_on_setup(world, bound, timeout, ballast_request(ballast))) &&
-         for_act(Act::any, any_setup_request(Act::any)) &&
-         for_act(Act::order, any_setup_request(Act::order)) &&
+         (!world.swarm().draws(Act::any) ||
+          insist_on_setup(world, bound, timeout, any_setup_request())) &&
          (!world.swarm().has_lists() ||
           insist_on_setup(world, bound, timeout, transactions_request()));
 }

@@ -11,8 +11,7 @@ namespace {
 
 // The other workloads with keys count on them for longer.
 void draw_key_expiry(Rng rng, Swarm& swarm) {
-  const bool uses_keys = swarm.loads || swarm.draws(Act::order);
-  if (!rng.chance(1, 6) || (uses_keys && excluded("short key retention with retries"))) return;
+  if (!rng.chance(1, 6) || (swarm.loads && excluded("short key retention with retries"))) return;
   swarm.expires_keys = true;
   swarm.node.database.keys = {.count_min = one_of<std::int64_t>(rng, {2, 10}),
                               .count_max = one_of<std::int64_t>(rng, {10, 40}),

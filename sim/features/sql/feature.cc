@@ -34,9 +34,8 @@ void draw_sql_acts(const Rng& rng, Swarm& swarm) {
     swarm.weight_of(Act::any) = 20;
     limit_generated_sql(swarm);
   }
-  if (rng.derive("orders").chance(1, 12)) swarm.weight_of(Act::order) = 60;
   swarm.node.database.foreign_keys =
-      rng.derive("foreign keys").chance(1, 2) && (swarm.draws(Act::order) || swarm.draws(Act::any));
+      rng.derive("foreign keys").chance(1, 2) && swarm.draws(Act::any);
 }
 
 // A slow client needs jobs that pause, and a response in many pieces.
@@ -75,7 +74,7 @@ void draw_generated_programs(Rng rng, Swarm& swarm) {
 Feature sql_feature() {
   Feature feature{.name = "sql"};
   feature.is_subject = [](const Swarm& swarm) {
-    return swarm.generated_programs || swarm.draws(Act::any) || swarm.draws(Act::order);
+    return swarm.generated_programs || swarm.draws(Act::any);
   };
   feature.draw = [](const Rng& rng, Swarm& swarm) {
     draw_executor(rng.derive("executor"), swarm);

@@ -39,14 +39,29 @@ class Workload {
   }
 
   void change_schema(std::size_t node) {
-    const auto sender = std::ranges::find_if(senders_, &ProgramSender::is_idle);
-    if (sender == senders_.end()) return;
-    sender->use_node(node);
-    if (!has_schema()) return replace_schema(*sender);
-    sender->send({.texts = {sql_.migration().change}});
+    ProgramSender& sender = idle_sender_at(node);
+    if (!has_schema()) return replace_schema(sender);
+    sender.send({.texts = {sql_.migration().change}});
+  }
+
+  void write(std::size_t node) {
+    ProgramSender& sender = idle_sender_at(node);
+    if (!has_schema()) return replace_schema(sender);
+    sender.send_any_write();
   }
 
  private:
+  // A plan can have any number of operations in flight.
+  ProgramSender& idle_sender_at(std::size_t node) {
+    const auto idle = std::ranges::find_if(senders_, &ProgramSender::is_idle);
+    ProgramSender& sender =
+        idle != senders_.end()
+            ? *idle
+            : senders_.emplace_back(world_, sql_, units_, rng_.derive("sender", senders_.size()));
+    sender.use_node(node);
+    return sender;
+  }
+
   void judge() {
     if (std::ranges::count(units_, Unit::Claim::committed, &Unit::claim) >= kManyCommits)
       world_.trace().count(Sign::generated_commits);
@@ -140,6 +155,10 @@ void start_generated_programs(World& world, TimePoint until) {
 
 void send_generated_schema_change(World& world, std::size_t node) {
   world.part<generated::Workload>().change_schema(node);
+}
+
+void send_generated_write(World& world, std::size_t node) {
+  world.part<generated::Workload>().write(node);
 }
 
 }  // namespace lockstep::sim

@@ -13,5 +13,7 @@ void start_generated_programs(World& world, TimePoint until);
 // Sends one schema change to the node, or creates the schema if there is none yet. The programs
 // need not have been started.
 void send_generated_schema_change(World& world, std::size_t node);
+// Does the same with one request that writes, to /db/execute or /db/request.
+void send_generated_write(World& world, std::size_t node);
 
 }  // namespace lockstep::sim

@@ -17,6 +17,11 @@ void ProgramSender::send(DbRequest request) {
   requests_.send(std::move(request));
 }
 
+void ProgramSender::send_any_write() {
+  is_idle_ = false;
+  requests_.write_any();
+}
+
 void ProgramSender::run_programs(std::uint64_t count, TimePoint until) {
   programs_.assign(count, [this] { run_any_program(); });
   until_ = until;

@@ -22,8 +22,9 @@ class ProgramSender {
 
   [[nodiscard]] bool is_idle() const { return is_idle_; }
   void use_node(std::size_t node) { client_.connection.use_node(node); }
-  // Precondition of these two: is_idle().
+  // Precondition of these three: is_idle().
   void send(DbRequest request);
+  void send_any_write();
   // Runs this many programs, each after the other, but begins none after `until`.
   void run_programs(std::uint64_t count, TimePoint until);
 

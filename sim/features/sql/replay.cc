@@ -27,10 +27,7 @@ bool has_statements_of(const wire::Command& command, const AnyRequest& asked) {
 // The response must be the result of a request with the same statements in the entry it names.
 void judge_answer(World& world, const GivenAnswer& given, LogIndex index,
                   std::span<const ExecutedWrite> writes) {
-  const AnyRequest asked = any_request(given.act, given.request, seconds(1));
-  // Another client may have sent a request with the same key at any earlier time.
-  const bool has_key = std::ranges::count(asked.request.headers, "idempotency-key",
-                                          &api::Headers::value_type::first) > 0;
+  const AnyRequest& asked = given.asked;
   std::string right = "no response, because the entry does not hold this request";
   for (const ExecutedWrite& write : writes) {
     const wire::Command command = wire::decode_command(write.command).value();
@@ -42,8 +39,7 @@ void judge_answer(World& world, const GivenAnswer& given, LogIndex index,
                 .value_or("a value that JSON cannot represent");
     if (right != given.body) continue;
     world.write_oracle().judge_time(fmt::format("index {}: {}", index.value, asked.request.body),
-                                    command.stamp, has_key ? TimePoint() : given.sent,
-                                    given.received);
+                                    command.stamp, given.sent, given.received);
     break;
   }
   world.violations().judged("response differs from log replay");

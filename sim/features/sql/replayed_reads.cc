@@ -41,7 +41,7 @@ ReplayedReads::ReplayedReads(Violations& violations, TimePoint now,
                              const std::vector<GivenRead>& reads)
     : violations_(violations), now_(now) {
   for (const GivenRead& given : reads) {
-    const AnyRequest asked = any_request(given.answer.act, given.answer.request, seconds(1));
+    const AnyRequest& asked = given.answer.asked;
     const std::string& target = asked.request.target;
     const api::ParseOptions options{
         .kind = wire::CommandKind::query,
@@ -51,8 +51,7 @@ ReplayedReads::ReplayedReads(Violations& violations, TimePoint now,
                      .last = given.last,
                      .command = api::parse_statements(asked.request.body, options).value(),
                      .render = asked.render,
-                     .said = results_in(given.answer.body),
-                     .follows_plans = given.answer.act == Act::any});
+                     .said = results_in(given.answer.body)});
   }
 }
 
@@ -95,7 +94,7 @@ void ReplayedReads::judge_after(LogIndex index, std::span<const ExecutedWrite> w
     if (index < read.first) return false;
     const bool right = is_right(read, plain);
     if (!right && index < read.last) return false;
-    if (read.follows_plans && has_statistics_ && excluded("nondeterministic reads")) return true;
+    if (has_statistics_ && excluded("nondeterministic reads")) return true;
     violations_.judged("query result differs from plain SQLite");
     if (!right)
       violations_.report(now_, "query result differs from plain SQLite",

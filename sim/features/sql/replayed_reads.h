@@ -1,4 +1,4 @@
-// ReplayedReads: what reads of the grammars were answered, against plain SQLite. A read has no
+// ReplayedReads: what reads of the grammar were answered, against plain SQLite. A read has no
 // place in the log, only a stretch of it: each statement must be right somewhere there, none at an
 // earlier place than the one before it, and those of a transaction all at one.
 #pragma once
@@ -30,9 +30,8 @@ class ReplayedReads {
     std::string command;
     api::RenderOptions render;
     std::vector<std::string> said;  // of each statement
-    bool follows_plans = false;
-    std::size_t right = 0;       // so many statements are
-    std::string objection = {};  // to the next one
+    std::size_t right = 0;          // so many statements are
+    std::string objection = {};     // to the next one
   };
   static bool is_right(Read& read, PlainSqlite& plain);
 

@@ -30,8 +30,7 @@
 {"cached_statement_bytes_max", 3'000, 12'000},
 {"stored_response_bytes_max", 300, 1'500,
  [](const Swarm& swarm) {
-   return swarm.hrana_clients && !swarm.loads && !swarm.draws(Act::order) &&
-          !swarm.draws(Act::interactive_lists);
+   return swarm.hrana_clients && !swarm.loads && !swarm.draws(Act::interactive_lists);
  }},
 {"keys_expired_at_once", 2, 8},
 {"read_apply_timeout", milliseconds(200), seconds(3)},
