@@ -54,6 +54,36 @@ TEST(Player, performs_the_faults_and_operations_of_a_plan) {
   EXPECT_EQ(count_operations(recording_of(report)), 3U);
 }
 
+// The SQL of the requests to /db/ that a passing replay has committed.
+std::string committed_sql(const Plan& plan) {
+  std::string sql;
+  const auto collect = [&sql](const World& world) {
+    LogIndex index;
+    for (const auto& entry : world.raft_oracle().committed()) {
+      index = index.next();
+      for (const ExecutedWrite& write : world.write_oracle().writes(index, entry.term))
+        sql += write.command;
+    }
+  };
+  RunOptions options;
+  options.watch = [&](World& world) { world.final_checks.emplace_back([&] { collect(world); }); };
+  EXPECT_FALSE(run_plan(plan, options).violation);
+  return sql;
+}
+
+TEST(Player, schema_change_and_generated_transaction_are_aliases_of_the_generator) {
+  for (const std::string verb : {"schema_change", "generated_transaction"}) {
+    std::string text = "lockstep-plan 1\nset " + verb + "_tables=1\n0 ready\n";
+    for (const char* time : {"0.1 ", "1 ", "1 ", "1 ", "1 ", "1 "})
+      text += time + verb + " n2 seed=7\n";
+    const std::string sql = committed_sql(plan_of(text));
+    EXPECT_TRUE(sql.contains("CREATE TABLE gen_0")) << verb;
+    EXPECT_TRUE(sql.contains("gen_unit 5 ")) << verb;
+    EXPECT_EQ(recording_of(replay(plan_of(text))).steps.size(), plan_of(text).steps.size()) << verb;
+    EXPECT_FALSE(committed_sql(plan_of(text + "2 generated_sql n1\n")).contains("gen_0")) << verb;
+  }
+}
+
 TEST(Player, recording_does_not_change_a_seed_and_the_replay_has_its_steps) {
   PlanRecorder recorder;
   const SeedReport seed = run_seed(2, {.recorder = &recorder});
