@@ -14,13 +14,13 @@
 #include "sim/faults/fault_injector.h"
 #include "sim/faults/operations.h"
 #include "sim/faults/triggers.h"
-#include "sim/features/sql/generated_programs.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/plan/node_names.h"
 #include "sim/run/calm.h"
 #include "sim/run/plan_settings.h"
 #include "sim/run/user_workload.h"
 #include "sim/run/workloads.h"
+#include "sim/world/feature.h"
 
 namespace lockstep::sim {
 namespace {
@@ -265,8 +265,8 @@ class Player {
 
   void invoke_generator(const PlanStep& step) {
     if (recorder_ != nullptr) recorder_->add(step);
-    if (step.verb == Verb::schema_change) return send_generated_schema_change(world_, step.node());
-    send_generated_write(world_, step.node());
+    for (const Feature& feature : all_features())
+      if (feature.perform != nullptr) feature.perform(world_, act_of(step.verb), step.node());
   }
 
   void inject(PlanStep step, const Cause& cause) {

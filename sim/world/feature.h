@@ -15,6 +15,7 @@ namespace lockstep::sim {
 class PlanRecorder;
 class PlanSettings;
 class World;
+enum class Act : std::uint8_t;
 struct Record;
 struct Swarm;
 
@@ -65,6 +66,8 @@ struct Feature {
   void (*check)(World&, const Record&) = nullptr;
   // These last checks may replace the database or destroy the cluster.
   void (*finish)(World&) = nullptr;
+  // Carries out an operation of a plan that is an alias of the generator (is_generator_alias()).
+  void (*perform)(World& world, Act act, std::size_t node) = nullptr;
 };
 
 // The list is in sim/features/features.cc.

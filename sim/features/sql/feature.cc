@@ -121,6 +121,10 @@ Feature sql_feature() {
        },
        start_vector_client},
   };
+  feature.perform = [](World& world, Act act, std::size_t node) {
+    if (act == Act::evolve) send_generated_schema_change(world, node);
+    if (act == Act::order) send_generated_write(world, node);
+  };
   feature.attach = watch_responses;
   feature.check = judge_replay;
   return feature;
