@@ -39,8 +39,12 @@ std::vector<BatchPlace> RaftLog::places(LogIndex from, std::uint64_t bytes_min) 
   const LogMap& map = state_->map;
   std::vector<BatchPlace> found;
   std::uint64_t bytes = 0;
-  for (std::size_t i = map.batch_of(from); i < map.batch_count() && bytes < bytes_min; ++i)
-    bytes += batch_bytes(found.emplace_back(map.batch(i)).header);
+  for (std::size_t i = map.batch_of(from); i < map.batch_count() && bytes < bytes_min; ++i) {
+    BatchPlace& place = found.emplace_back(map.batch(i));
+    // The scrub continues after the batch's entries, so those that were truncated must not count.
+    place.header.count = static_cast<std::uint32_t>(map.batch_end(i).value - place.first.value);
+    bytes += batch_bytes(place.header);
+  }
   return found;
 }
 

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "storage/log/log_format.h"
+#include "storage/log/log_map.h"
 #include "storage/log/segment.h"
 #include "storage/log/spares.h"
 #include "tests/storage/support.h"
@@ -104,6 +105,20 @@ TEST(RaftLog, segments_roll_and_large_batches_get_a_segment_of_their_size) {
   }
   EXPECT_GT(disk.list()->size(), 6u);
   EXPECT_TRUE(equals(open_log(disk, 65536), model));
+}
+
+TEST(RaftLog, the_scrub_continues_at_the_entry_that_replaced_a_truncated_one) {
+  SimDisk disk(Rng(1));
+  Model model;
+  auto opened = open_log(disk);
+  append(*opened.log, model,
+         appending({command(1, 1, "a"), command(2, 1, "b"), command(3, 1, "c")}));
+  auto write = appending({command(2, 2, "new")});
+  write.truncate_after = LogIndex{1};
+  append(*opened.log, model, write);
+  const auto places = opened.log->places(LogIndex{1}, 1);
+  ASSERT_EQ(places.size(), 1u);
+  EXPECT_EQ(places[0].first + places[0].header.count, LogIndex{2});
 }
 
 TEST(RaftLog, truncation_overrides_also_across_segments) {
