@@ -216,7 +216,8 @@ void World::log_written(Machine& machine, std::string_view bytes) {
   else if (!machine.running() || is_of_this_cluster(machine))
     entries = wire_oracle_.stored(queue_.now(), bytes);
   on_log_batch.emit(machine, bytes, entries);
-  if (swarm_.draws(Fault::bit_rot)) check_mending(machine, bytes);
+  if (swarm_.draws(Fault::bit_rot) || swarm_.kind() == SeedKind::drill)
+    check_mending(machine, bytes);
   on_log_write.emit(machine.number());
 }
 

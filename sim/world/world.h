@@ -182,7 +182,7 @@ class World final : public MachineHost {
 
   // What faults have done to a machine's disk.
   struct Damage {
-    bool any_file;  // A file was corrupted or rolled back.
+    bool any_file;  // A file is still corrupt, or the node has not caught up after a rollback.
     bool database;
     bool sync_failed;  // No node has opened the disk since.
     bool repair_was_cut;
@@ -279,15 +279,18 @@ class World final : public MachineHost {
     bool holds_members = false;  // and these are durable
     bool lost = false;
     bool lost_log_end = false;
-    bool rotten = false;           // a bit was flipped: refusing to start is right
-    bool database_rotten = false;  // and it was not one of the log or the vote
+    bool rotten = false;           // Injected damage may still be on its disk.
+    bool database_rotten = false;  // It is not only in the log or the vote.
     bool told_to_join = false;     // it was removed, and must join like any other
     bool rolled_back = false;      // its disk was an older copy once: it may have lost anything
     bool was_noticed = false;      // a leader has found that out
     bool unmended = false;        // it was damaged, and has not been repaired or let in again since
     bool repairs = false;         // since its last start
     bool repair_was_cut = false;  // once
-    Duration opens_for{};         // what its next start takes
+    bool has_read_damage = false;  // The damage is gone, but the node has read it since it opened.
+    bool kept_disk_rotten = false;
+    [[nodiscard]] bool may_find_damage() const { return rotten || has_read_damage; }
+    Duration opens_for{};                          // what its next start takes
     std::map<std::string, std::string> kept_disk;  // files by name
     // Checksums of the batches that it wrote, by their segments' salts and their numbers.
     std::map<std::pair<std::uint64_t, std::uint64_t>, std::uint64_t> batches;
@@ -308,6 +311,7 @@ class World final : public MachineHost {
   void add_machine(std::size_t number);
   node::NodeOptions observed(std::size_t number, node::NodeOptions options);
   void resume_oracles(const Machine& machine);
+  void forget_mended_damage(std::size_t machine);
   void observe_hash(const Machine& machine);
   void watch_frame(std::size_t from, std::string_view bytes);
   void check_fallen(const raft::Core& core);

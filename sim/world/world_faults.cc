@@ -159,6 +159,7 @@ void World::keep_disk(std::size_t number) {
   SimDisk& disk = machines_[number]->disk();
   auto& kept = lives_[number].kept_disk;
   kept.clear();
+  lives_[number].kept_disk_rotten = lives_[number].may_find_damage();
   for (const std::string& name : disk.names()) kept[name] = disk.contents(name).value_or("");
 }
 
@@ -170,6 +171,8 @@ void World::roll_back_disk(std::size_t number, Duration restart_after) {
   disk.wipe();
   for (const auto& [name, bytes] : lives_[number].kept_disk) disk.put(name, bytes);
   lives_[number].rolled_back = true;
+  if (lives_[number].kept_disk_rotten)
+    lives_[number].rotten = lives_[number].database_rotten = true;
   lives_[number].was_noticed = false;
   raft_oracle_->forget(number);
   on_disk_replaced.emit(number);

@@ -1,5 +1,6 @@
 #include "sim/machine/disk/disk.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -123,6 +124,7 @@ class Handle final : public env::File {
     disk_->begin_slowly();
     if (is_void()) return dead_disk();
     disk_->tell("read", file_->name(), offset);
+    if (file_->is_damaged_at(offset, into.size())) disk_->damage_was_read = true;
     if (!file_->is_readable(offset, into.size())) {
       disk_->refuse(Refusal::read);
       return fail(Errc::corrupt, "read " + file_->name() + ": simulated read error");
@@ -362,6 +364,28 @@ bool SimDisk::tampered_with() const {
   return state_->tampered_with;
 }
 
+bool SimDisk::has_damage(std::string_view prefix) const {
+  const auto is_damaged = [prefix](const auto& each) {
+    return each.second->has_damage() && each.first.starts_with(prefix);
+  };
+  return std::ranges::any_of(state_->folder, is_damaged) ||
+         std::ranges::any_of(state_->durable_folder, is_damaged) ||
+         std::ranges::any_of(state_->folder_pending, [prefix](const FolderOperation& each) {
+           return each.file->has_damage() && each.name.starts_with(prefix);
+         });
+}
+
+bool SimDisk::take_damage_was_read() {
+  return std::exchange(state_->damage_was_read, false);
+}
+
+std::vector<SimDisk::Place> SimDisk::wrong_bytes() const {
+  std::vector<Place> places;
+  for (const auto& [name, file] : state_->folder)
+    for (const std::uint64_t offset : file->wrong_bytes()) places.emplace_back(name, offset);
+  return places;
+}
+
 void SimDisk::wipe() {
   state_->tampered_with = false;
   state_->tell("wipe", "", 0, "");
@@ -377,6 +401,7 @@ void SimDisk::put(std::string_view name, std::string bytes) {
   auto file = std::make_shared<FileImage>(std::string(name));
   file->write(0, bytes);
   file->sync();
+  if (!bytes.empty()) file->note_damage({0, bytes.size(), false});
   std::erase_if(state_->folder_pending,
                 [&](const FolderOperation& operation) { return operation.name == name; });
   state_->folder.insert_or_assign(std::string(name), file);

@@ -17,6 +17,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/rng.h"
 #include "env/disk.h"
@@ -155,6 +157,14 @@ class SimDisk final : public env::Disk {
   // Somebody flipped, spoilt or put something since the disk was new: what a process finds need not
   // be what any wrote.
   [[nodiscard]] bool tampered_with() const;
+  // Whether a file whose name starts with `prefix` still has such bytes, or may have them again
+  // after a power loss.
+  [[nodiscard]] bool has_damage(std::string_view prefix = {}) const;
+  // Whether a process has read such bytes since the previous call.
+  bool take_damage_was_read();
+  // The files and offsets of the flipped bytes and unreadable blocks that a read would meet now.
+  using Place = std::pair<std::string, std::uint64_t>;
+  [[nodiscard]] std::vector<Place> wrong_bytes() const;
 
  private:
   struct State;

@@ -27,7 +27,9 @@ FileImage::FileImage(const FileImage& other)
       stray_(other.stray_),
       pending_(other.pending_),
       pending_bytes_(other.pending_bytes_),
-      unreadable_(other.unreadable_) {}
+      unreadable_(other.unreadable_),
+      damage_(other.damage_),
+      durable_damage_(other.durable_damage_) {}
 
 FileImage::Bytes& FileImage::unshared(Block& block) {
   if (block.use_count() > 1) block = std::make_unique<Bytes>(*block);
@@ -76,6 +78,7 @@ FileImage::Slot& FileImage::changing(std::uint64_t number, bool whole) {
 }
 
 void FileImage::put_bytes(std::uint64_t offset, std::string_view bytes) {
+  damage_.remove(offset, offset + bytes.size());
   for (std::size_t done = 0; done < bytes.size();) {
     const std::uint64_t at = offset + done;
     const std::size_t inside = at % kBlock;
@@ -91,6 +94,7 @@ void FileImage::put_bytes(std::uint64_t offset, std::string_view bytes) {
 }
 
 void FileImage::put_zeros(std::uint64_t offset, std::uint64_t length) {
+  damage_.remove(offset, offset + length);
   for (std::uint64_t done = 0; done < length;) {
     const std::uint64_t at = offset + done;
     const std::size_t inside = at % kBlock;
@@ -156,6 +160,7 @@ void FileImage::sync() {
   pending_.clear();
   pending_bytes_ = 0;
   durable_size_ = size_;
+  if (stray_.empty()) durable_damage_ = damage_;
   const std::uint64_t blocks = (size_ + kBlock - 1) / kBlock;
   // A stray block past the end keeps its slot; its durable bytes are past the durable size.
   if (stray_.empty()) slots_.resize(blocks);
@@ -167,6 +172,8 @@ void FileImage::back_to_durable() {
   saved_.clear();
   stray_.clear();
   size_ = durable_size_;
+  damage_ = durable_damage_;
+  damage_.remove(size_, UINT64_MAX);
   slots_.resize((size_ + kBlock - 1) / kBlock);
   // A block that strays past a size made durable later may hold bytes beyond the end.
   if (size_ % kBlock != 0 && slots_.back().bytes) {
@@ -178,8 +185,12 @@ void FileImage::back_to_durable() {
 void FileImage::forget_strays(std::uint64_t offset, std::uint64_t bytes) {
   auto stray = stray_.lower_bound(offset / kBlock);
   for (; stray != stray_.end() && stray->first * kBlock < offset + bytes;
-       stray = stray_.erase(stray))
+       stray = stray_.erase(stray)) {
     slots_[stray->first] = {std::move(stray->second), Copy::same};
+    const std::uint64_t begin = stray->first * kBlock;
+    if (durable_damage_.overlaps(begin, begin + kBlock))
+      damage_.add({begin, begin + kBlock, false});
+  }
 }
 
 void FileImage::sync_badly(Rng& rng) {
@@ -272,6 +283,20 @@ bool FileImage::lose(Loss loss, Rng& rng, Garbling& garbling) {
   return !operations.empty();
 }
 
+void FileImage::note_damage(DamagedRanges::Range range) {
+  damage_.add(range);
+  durable_damage_.add(range);
+}
+
+std::vector<std::uint64_t> FileImage::wrong_bytes() const {
+  std::vector<std::uint64_t> offsets;
+  for (const DamagedRanges::Range& range : damage_.all())
+    if (range.is_certain) offsets.push_back(range.begin);
+  for (const std::uint64_t block : unreadable_)
+    if (block * kBlock < size_) offsets.push_back(block * kBlock);
+  return offsets;
+}
+
 template <class Change>
 void FileImage::tamper(std::uint64_t number, Change change) {
   change(slots_[number].bytes);
@@ -284,6 +309,7 @@ void FileImage::tamper(std::uint64_t number, Change change) {
 void FileImage::flip_bit(std::uint64_t offset, unsigned bit) {
   CHECK(offset < size_);
   CHECK(bit < 8);
+  note_damage({offset, offset + 1, true});
   tamper(offset / kBlock, [&](Block& block) {
     if (!block) {
       block = std::make_unique_for_overwrite<Bytes>();
@@ -299,6 +325,7 @@ bool FileImage::misplace(std::uint64_t from, std::uint64_t to) {
   const Block& source = slots_[from / kBlock].bytes;
   if (is_same(source, slots_[to / kBlock].bytes)) return false;
   const Block moved = source;
+  note_damage({to / kBlock * kBlock, (to / kBlock + 1) * kBlock, false});
   tamper(to / kBlock, [&](Block& block) { block = moved; });
   return true;
 }
@@ -308,6 +335,7 @@ bool FileImage::lose_write(Rng& rng) {
   const Saved& lost = before_sync_[rng.below(before_sync_.size())];
   const bool is_whole = lost.number < std::min(size_, durable_size_) / kBlock;
   if (!is_whole || is_same(lost.bytes, slots_[lost.number].bytes)) return false;
+  note_damage({lost.number * kBlock, (lost.number + 1) * kBlock, false});
   tamper(lost.number, [&](Block& block) { block = lost.bytes; });
   return true;
 }

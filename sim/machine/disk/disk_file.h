@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "base/rng.h"
+#include "sim/machine/disk/damaged_ranges.h"
 #include "sim/machine/disk/disk.h"
 
 namespace lockstep::sim {
@@ -61,6 +62,18 @@ class FileImage {
   bool misplace(std::uint64_t from, std::uint64_t to);
   // One of the blocks that the last sync wrote was never written. False: none differs from before.
   bool lose_write(Rng& rng);
+
+  // These bytes count as damaged until they are overwritten and synced.
+  void note_damage(DamagedRanges::Range range);
+  // Whether injected damage is left, or would be after a power loss.
+  [[nodiscard]] bool has_damage() const {
+    return !durable_damage_.all().empty() || !unreadable_.empty();
+  }
+  [[nodiscard]] bool is_damaged_at(std::uint64_t offset, std::uint64_t bytes) const {
+    return damage_.overlaps(offset, offset + bytes) || !is_readable(offset, bytes);
+  }
+  // The offsets of the flipped bytes and unreadable blocks that a read would meet now.
+  [[nodiscard]] std::vector<std::uint64_t> wrong_bytes() const;
 
  private:
   static constexpr std::uint64_t kBlock = 4096;
@@ -121,6 +134,8 @@ class FileImage {
   std::vector<Operation> pending_;
   std::size_t pending_bytes_ = 0;
   std::set<std::uint64_t> unreadable_;  // blocks
+  DamagedRanges damage_;
+  DamagedRanges durable_damage_;  // It also has what was overwritten since the last sync.
 };
 
 }  // namespace lockstep::sim

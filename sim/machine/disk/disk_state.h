@@ -72,6 +72,7 @@ struct SimDisk::State {
   bool full = false;
   std::uint64_t times_filled = 0;
   bool tampered_with = false;
+  bool damage_was_read = false;
   RefusalSet full_for;
   Garbling garbling;
   std::optional<Refusal> failing_call;

@@ -1,7 +1,6 @@
 // What the simulator leaves out on purpose goes through excluded(), wherever that is decided: a
 // fault that is never drawn, a combination that is never made, something odd that a judge accepts.
-// docs/testing/fault-model.md, "What is not simulated", has each by this name, with its reason;
-// ci/lint/check_house compares the two.
+// A comment gives the reason, at one of the calls if several have the same name.
 #pragma once
 
 namespace lockstep::sim {

@@ -103,7 +103,7 @@ void World::restart_removed() {
   for (std::size_t i = 0; i < machines_.size(); ++i) {
     // Peers do not repair a node that was removed, even if they have admitted it again and it has
     // crashed before it stored that.
-    if (swarm_.asks_for_grounds && lives_[i].rotten && machines_[i]->repairing() &&
+    if (swarm_.asks_for_grounds && lives_[i].may_find_damage() && machines_[i]->repairing() &&
         was_removed(*this, *machines_[i]) && excluded("nodes that cannot repair themselves"))
       lose_disk(i, milliseconds(1), true);
     const bool removed = machines_[i]->running() && machines_[i]->node().status().removed;

@@ -12,6 +12,20 @@
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
+namespace {
+
+// `call_failed` says whether a fault has failed a call to the disk during this start. A start takes
+// no virtual time, so a disk that was full then still is.
+bool is_due_to_disk(Machine& machine, const Error& error, bool call_failed) {
+  const env::Disk::Space space = machine.disk().space().value();
+  const bool lacks_space = space.free_bytes == 0 || space.total_bytes < SimDisk::kUnbounded;
+  if (error.code == Errc::no_space) return lacks_space;
+  // Machine::finish_opening() gives this text to a process that a fault has killed.
+  const bool was_killed = error.text == "crashed during disk I/O";
+  return error.code == Errc::io && (call_failed || was_killed || lacks_space);
+}
+
+}  // namespace
 
 void World::start() {
   if (discovery_) discovery_->start();
@@ -73,8 +87,11 @@ void World::check_opening(Machine& machine, const Status& started) {
     trace_.count(Sign::repair);
     life.repairs = true;
     violations_.judged("repair started without a fault");
-    // Repairs mend mistakes of our own as well, and nobody would know.
-    const bool explained = (life.rotten || life.sync_failed || machine.disk().tampered_with()) &&
+    // A repair would also hide damage that the node has caused itself, so it needs an injected
+    // cause.
+    const bool was_replaced =
+        swarm_.asks_for_grounds ? life.rolled_back : machine.disk().tampered_with();
+    const bool explained = (life.may_find_damage() || life.sync_failed || was_replaced) &&
                            excluded("repairs after injected corruption");
     if (!explained) {
       violations_.report(queue_.now(), "repair started without a fault",
@@ -88,8 +105,12 @@ void World::check_opening(Machine& machine, const Status& started) {
     pause(number, opens_for);
   }
   if (started && !swarm_.keeps_history) return;
-  if (started) standing_.recovered(now(), number);
-  if (started) on_open.emit(machine);
+  if (started) {
+    forget_mended_damage(number);
+    life.has_read_damage = false;
+    standing_.recovered(now(), number);
+    on_open.emit(machine);
+  }
   if (started && !is_of_this_cluster(machine)) return;
   if (started) {
     raft_oracle_->recovered(queue_.now(), number, machine.node());
@@ -102,7 +123,7 @@ void World::check_opening(Machine& machine, const Status& started) {
     return lose_disk(number, milliseconds(100), true);
   if (life.rotten && clear_unreadable_log_end(machine, started.error()))
     return restart_later(number, milliseconds(100));
-  if (started.error().code == Errc::corrupt && life.rotten && is_beyond_help(machine)) {
+  if (started.error().code == Errc::corrupt && life.may_find_damage() && is_beyond_help(machine)) {
     // The operator replaces the node, unless its empty disk could bootstrap a second cluster.
     const bool has_spare_voters =
         swarm_.discovery.mode == DiscoveryMode::dns && swarm_.discovery.expect < swarm_.nodes;
@@ -111,10 +132,9 @@ void World::check_opening(Machine& machine, const Status& started) {
     if (!life.lost) lose_disk(number, milliseconds(100), true);
     return;
   }
-  // The disk died, or failed a sync, while the node was recovering; or it has no room for that.
-  const bool tries_again =
-      started.error().code == Errc::io || started.error().code == Errc::no_space;
-  if (tries_again && excluded("start-up failures from disk faults")) {
+  // An operator starts the node again if a fault of its disk has hit this very start.
+  if (is_due_to_disk(machine, started.error(), life.may_stop) &&
+      excluded("start-up failures from disk faults")) {
     restart_later(number, milliseconds(100));
     return;
   }
@@ -165,8 +185,8 @@ void World::process_ended(Machine& machine, std::optional<node::End> end) {
 void World::check_node_end(const Machine& machine, const node::End& end) {
   const Life& life = lives_[machine.number()];
   const bool is_damaged = end.error.code == Errc::corrupt || end.kind == node::End::Kind::repair;
-  const bool explained =
-      (life.may_stop || (life.rotten && is_damaged)) && excluded("nodes stopped by a fault");
+  const bool explained = (life.may_stop || (life.may_find_damage() && is_damaged)) &&
+                         excluded("nodes stopped by a fault");
   const bool misled = neighbours_ && !life.holds_members &&
                       end.error.text.contains("is in use by a node at") &&
                       excluded("empty nodes that meet their ID in another cluster");
