@@ -30,8 +30,9 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
   on_node_options.emit(number, options);
   if (!swarm_.keeps_history) return options;
   static_assert(excluded("the requests of a log entry"));
-  options.streams.observer = [this, number](raft::Position at,
-                                            const std::vector<sql::ObservedStatement>& observed) {
+  options.streams.observer = [this, number, next = std::move(options.streams.observer)](
+                                 raft::Position at,
+                                 const std::vector<sql::ObservedStatement>& observed) {
     const Machine& machine = *machines_[number];
     if (machine.running() && is_of_this_cluster(machine))
       TurnWatch::unwatched([&] {
@@ -41,6 +42,7 @@ node::NodeOptions World::observed(std::size_t number, node::NodeOptions options)
           statements.push_back({each.command, keys_for_oracles(each.keys, swarm_, machine)});
         write_oracle_.proposed_by_stream(at, std::move(statements));
       });
+    if (next) next(at, observed);
     if (!trace_.enabled()) return;
     std::string text;
     for (const sql::ObservedStatement& each : observed)

@@ -72,13 +72,15 @@ std::uint64_t oldest_position_in(std::string_view refusal) {
   return at == std::string_view::npos ? 0 : number_after(std::string(refusal.substr(at)), "since=");
 }
 
-ChangeOracle::ChangeOracle(Violations& violations, bool may_lose, const WebhookSetup& webhook)
-    : violations_(violations), may_lose_(may_lose), webhook_(webhook) {}
+ChangeOracle::ChangeOracle(Violations& violations, std::uint64_t retention_bytes,
+                           const WebhookSetup& webhook)
+    : violations_(violations), gaps_(retention_bytes), webhook_(webhook) {}
 
 ChangeOracle::~ChangeOracle() = default;
 
-void ChangeOracle::note_gap(TimePoint now, std::string_view text) {
-  if (!may_lose_ || !excluded("gaps in the change feed"))
+void ChangeOracle::judge_gap(TimePoint now, bool has_cause, std::string_view text) {
+  // The feed may lose changes to its retention or to a full disk, provided that it reports the gap.
+  if (!has_cause || !excluded("gaps in the change feed"))
     violations_.report(now, kFeedBroken,
                        fmt::format("changes were lost although there was room: {}", text));
 }
@@ -94,7 +96,7 @@ void ChangeOracle::refused(TimePoint now, std::uint64_t since, std::string_view 
         fmt::format("since={} was refused although it is retained: {}", since, body));
   if (since != position_) return;
   // Age removes commits that a consumer still needs, but none that the webhook needs.
-  if (webhook_.retention_ms == 0) note_gap(now, body);
+  if (webhook_.retention_ms == 0) judge_gap(now, gaps_.note_removal(floor - 1), body);
   skip_to(floor, 0);
 }
 
@@ -143,7 +145,10 @@ void ChangeOracle::read(TimePoint now, std::uint64_t since, std::string_view bod
     const auto index = static_cast<std::uint64_t>(number_member(line, "index"));
     for (const json::value& event : line.at("events").as_array()) {
       const std::string op = text_member(event.as_object(), "op");
-      if (op == "GAP") note_gap(now, text_member(event.as_object(), "error"));
+      if (op == "GAP") {
+        const std::string error = text_member(event.as_object(), "error");
+        judge_gap(now, gaps_.explains_incomplete(index, error), error);
+      }
       commit.has_load = commit.has_load || op == "LOAD";
       commit.needs_new_copy = commit.needs_new_copy || op == "LOAD" || op == "GAP";
       commit.events.push_back(json::serialize(event));
@@ -240,7 +245,8 @@ void ChangeOracle::note_undelivered(TimePoint now, std::uint64_t first, std::uin
     return violations_.report(
         now, kWebhookMissed,
         fmt::format("indexes {} to {} were given up without a cause", first, last));
-  excuse(may_lose_ ? may_give_up_.at(first) : first, last);
+  const std::uint64_t from = may_give_up_.at(first);
+  excuse(from < first && gaps_.note_removal(from - 1) ? from : first, last);
 }
 
 void ChangeOracle::excuse(std::uint64_t first, std::uint64_t last) {
@@ -263,7 +269,7 @@ void ChangeOracle::received(TimePoint now, std::string_view body) {
       note_undelivered(now, first, index);
       continue;
     }
-    if (const auto first = first_expired(error); first && may_lose_) {
+    if (const auto first = first_expired(error); first && gaps_.note_removal(*first - 1)) {
       excuse(*first, index);
       continue;
     }
@@ -304,6 +310,8 @@ void ChangeOracle::judge_delivery(TimePoint now) {
 void ChangeOracle::judge_entry(TimePoint now, const raft::Entry& entry,
                                const std::function<std::string()>& database_file) {
   const std::uint64_t index = judged_through_ = entry.index.value;
+  if (const std::string early = gaps_.objection_at(index, database_file); !early.empty())
+    violations_.report(now, kFeedBroken, early);
   const auto commit = commits_.find(index);
   if (commit != commits_.end() && !commits_transaction(entry))
     violations_.report(

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "raft/messages.h"
+#include "sim/features/changes/gap_causes.h"
 #include "sim/oracles/violation.h"
 
 namespace lockstep::sim {
@@ -34,10 +35,10 @@ std::uint64_t oldest_position_in(std::string_view refusal);
 
 class ChangeOracle {
  public:
-  // `may_lose`: retention or disk space is so small that reported gaps are legal.
-  ChangeOracle(Violations& violations, bool may_lose, const WebhookSetup& webhook);
+  ChangeOracle(Violations& violations, std::uint64_t retention_bytes, const WebhookSetup& webhook);
   ~ChangeOracle();
 
+  [[nodiscard]] GapCauses& gap_causes() { return gaps_; }
   // The index after which the consumer reads next.
   [[nodiscard]] std::uint64_t position() const { return position_; }
   // The body of a response with status 200, and of one with 410, to a read after `since`.
@@ -81,10 +82,10 @@ class ChangeOracle {
   void note_undelivered(TimePoint now, std::uint64_t first, std::uint64_t last);
   void excuse(std::uint64_t first, std::uint64_t last);
   [[nodiscard]] bool is_excused(std::uint64_t index) const { return excused_.contains(index); }
-  void note_gap(TimePoint now, std::string_view text);
+  void judge_gap(TimePoint now, bool has_cause, std::string_view text);
 
   Violations& violations_;
-  const bool may_lose_;
+  GapCauses gaps_;
   const WebhookSetup webhook_;
   std::uint64_t position_ = 0;
   std::uint64_t judged_through_ = 0;

@@ -1,19 +1,30 @@
 #include "sim/features/changes/changes.h"
 
+#include <algorithm>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "sim/machine/util/turn_watch.h"
+#include "sim/oracles/differential.h"
+#include "sim/world/proposals.h"
 #include "sim/world/world.h"
+#include "wire/command.h"
 
 namespace lockstep::sim {
 namespace {
 
 constexpr std::uint64_t kWebhookDelayMaxMs = 60;
 
-bool may_lose_changes(const Swarm& swarm) {
-  return swarm.changes.retention_bytes < Swarm::Changes{}.retention_bytes ||
-         swarm.draws(Fault::full_disk);
+// The leader stamps its quota on each command. That counts only once a fault has filled a disk.
+bool lacks_disk_space(const World& world, const ProposedWrite& write) {
+  const auto has_small_quota = [](std::string_view command) {
+    return !is_plenty(wire::decode_command(command).value().room);
+  };
+  for (std::size_t i = 0; i < world.size(); ++i)
+    if (world.machine(i).disk().times_filled() > 0)
+      return std::ranges::any_of(write.commands, has_small_quota);
+  return false;
 }
 
 WebhookSetup draw_webhook_setup(Rng rng) {
@@ -31,7 +42,11 @@ SimChanges::SimChanges(World& world)
     : world_(world),
       rng_(world.rng().derive("webhook")),
       setup_(draw_webhook_setup(world.rng().derive("webhook setup"))),
-      oracle_(world.violations(), may_lose_changes(world.swarm()), setup_) {}
+      oracle_(world.violations(), world.swarm().changes.retention_bytes, setup_) {
+  watch_proposals(world, [this](const ProposedWrite& write) {
+    oracle_.gap_causes().proposed(write.at.index.value, lacks_disk_space(world_, write));
+  });
+}
 
 api::WebhookReply SimChanges::receive(const std::string& body) {
   const unsigned failures = is_healed_ ? 0 : world_.swarm().changes.failures_per_100;
