@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/oracles/integrity.h"
 #include "wire/joined_command.h"
 #include "wire/staged_file.h"
 
@@ -264,9 +265,13 @@ Result<std::string> Differential::table_difference() {
 
 Status Differential::compare_rows() {
   TRY_ASSIGN(const std::string differs, table_difference());
-  if (differs.empty() || violations_.any()) return {};
-  const std::string cause = first_divergence(status().applied.next());
-  violations_.report(now_, "rows differ from plain SQLite", cause.empty() ? differs : cause);
+  if (!differs.empty() && !violations_.any()) {
+    const std::string cause = first_divergence(status().applied.next());
+    violations_.report(now_, "rows differ from plain SQLite", cause.empty() ? differs : cause);
+  }
+  TRY_ASSIGN(std::string bytes, file());
+  judge_integrity(violations_, now_, std::move(bytes),
+                  fmt::format("the database at index {}", status().applied.value));
   return {};
 }
 

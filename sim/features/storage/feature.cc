@@ -4,6 +4,7 @@
 #include "sim/features/features.h"
 #include "sim/features/storage/compaction_drill.h"
 #include "sim/features/storage/idle_check.h"
+#include "sim/features/storage/scrub_oracle.h"
 #include "sim/features/storage/storage_watch.h"
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
@@ -60,11 +61,17 @@ Feature storage_feature() {
 #include "sim/features/storage/defences.inc"
   };
   feature.drills = {{"compaction_drill", 10, 3, configure_compaction_drill, run_compaction_drill}};
-  feature.attach = [](World& world) { world.part<StorageWatch>(); };
+  feature.attach = [](World& world) {
+    world.part<StorageWatch>();
+    world.part<ScrubOracle>();
+  };
   feature.recovered = [](World& world) {
     if (world.swarm().kind() != SeedKind::safety) return;
     check_all_answered(world);
     judge_idle_cluster(world);
+  };
+  feature.check = [](World& world, const Record&) {
+    world.part<ScrubOracle>().scrub_damaged_copy();
   };
   feature.finish = [](World& world) {
     if (world.swarm().kind() != SeedKind::drill) judge_idle_cluster(world);

@@ -28,3 +28,7 @@
 {"resource not released", Topic::liveness,
  "An idle node holds no memory, temporary file, stream or request, and a snapshot empties "
  "its WAL."},
+{"scrub missed damage", Topic::storage,
+ "A pass of the scrub reports injected damage to the data that a node needs."},
+{"database fails integrity check", Topic::database,
+ "Plain SQLite's PRAGMA integrity_check accepts the database that the cluster has committed."},

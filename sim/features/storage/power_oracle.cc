@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/features/storage/lone_machine.h"
 #include "sim/features/storage/stored_database.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/vfs/vfs.h"
@@ -18,15 +19,6 @@ namespace {
 // The files are read at the first sync of the manifest after a start, and then at this interval.
 // Each manifest takes two syncs.
 constexpr unsigned kManifestSyncsPerCheck = 128;
-
-// The node on the copy opens, and never takes a step.
-class Nobody final : public MachineHost {
-  void after_step(Machine&) override {}
-  void process_ended(Machine&, std::optional<node::End>) override {}
-  void sync_failed(Machine&) override {}
-  void write_failed(Machine&) override {}
-  void log_written(Machine&, std::string_view) override {}
-};
 
 std::string hard_state_text(const raft::HardState& hard) {
   return fmt::format("term {} (vote: {})", hard.term.value, hard.vote ? hard.vote->value : "none");
@@ -80,7 +72,6 @@ void PowerOracle::before_sync(Machine& machine, std::string_view file) {
 
 // A power loss now may drop the new manifest, and keep every write to the database and its WAL.
 void PowerOracle::check_stored_database(Machine& machine) {
-  if (machine.disk().tampered_with() && excluded("copies of corrupt files")) return;
   SimDisk copy(Rng(1));
   copy.copy_from(machine.disk(), storage::kManifestName);
   copy.lose_power(Loss::all);
@@ -135,16 +126,8 @@ void PowerOracle::judge(Trial& trial) {
         queue_.now(), rule,
         fmt::format("{}, on a copy of its disk that lost power {}: {}", name, trial.moment, text));
   };
-  EventQueue never;
-  Trace trace;
-  SimNetwork network(never, trace, rng_, {});
-  Nobody nobody;
-  Machine::Options options;
-  options.name = name;
-  options.lanes.read_lanes = 1;
-  Machine twin(never, trace, network, nobody, rng_, std::move(options),
-               [&trial](std::uint64_t) { return trial.options; });
-  twin.disk().copy_from(*trial.disk);
+  LoneMachine copy(*trial.disk, trial.options, rng_);
+  Machine& twin = copy.machine();
   const Status started = twin.start();
   violations_.judged("node cannot start after power loss");
   if (!twin.running()) {

@@ -60,4 +60,21 @@ std::string stored_database_error(const SimDisk& disk, const storage::DurableSta
   return fmt::format("its {} pages hash to {:016x}, not to {:016x}", size, sum, *state.page_sum);
 }
 
+std::set<std::uint64_t> pages_without_wal_frame(const SimDisk& disk) {
+  std::set<std::uint64_t> pages;
+  const std::size_t size = disk.contents("db.sqlite").value_or("").size() / kStoredPageBytes;
+  for (std::size_t page = 1; page <= size; ++page) pages.insert(page);
+  const std::string wal = disk.contents("db.sqlite-wal").value_or("");
+  for (std::size_t at = kStoredWalHeaderBytes; at + kStoredFrameBytes <= wal.size();
+       at += kStoredFrameBytes) {
+    const std::string_view frame = std::string_view(wal).substr(at);
+    // A frame without the first salt of the WAL's header is left from before a restart of the WAL.
+    if (header_word(frame, 2) != header_word(wal, 4)) continue;
+    pages.erase(header_word(frame, 0));
+    if (const std::uint32_t last = header_word(frame, 1))
+      pages.erase(pages.upper_bound(last), pages.end());
+  }
+  return pages;
+}
+
 }  // namespace lockstep::sim

@@ -1,6 +1,7 @@
 // The undo of a commit or a table. The imports of sim/features/loads/ run it under faults.
 #include "sim/clients/drills/drills.h"
 #include "sim/features/features.h"
+#include "sim/features/undo/request_counts.h"
 #include "sim/features/undo/undo_drill.h"
 #include "sim/world/world.h"
 
@@ -21,6 +22,8 @@ Feature undo_feature() {
   feature.drills = {
       {"undo_drill", 20, 1, vary_foreign_keys, run_undo_drill},
   };
+  feature.attach = [](World& world) { world.part<RequestCounts>(); };
+  feature.finish = [](World& world) { world.part<RequestCounts>().judge(); };
   return feature;
 }
 

@@ -18,6 +18,7 @@
 #include "sim/features/sql/random_sql.h"
 #include "sim/features/undo/memory_files.h"
 #include "sim/features/undo/table_undo.h"
+#include "sim/oracles/integrity.h"
 #include "sim/oracles/sqlite_file.h"
 #include "sim/world/world.h"
 
@@ -225,6 +226,7 @@ class UndoDrill : public Drill {
     expect(kLostWrite, result.orphans <= round.present.orphans,
            "the undo has left rows without their parents");
     expect(kWrongRows, result.schema == round.present.schema, "the undo has changed the schema");
+    judge_integrity(world_.violations(), world_.now(), result.file, "the database after an undo");
   }
 
   RandomSql sql_;

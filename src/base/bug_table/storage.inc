@@ -43,3 +43,5 @@
 {"commit_mark_ignored", "a node votes with a log that has lost its last batches and its end mark"},
 {"unreadable_log_end_cut", "a member takes an unreadable block at the end of its log for a torn write"},
 {"marked_membership_ignored", "a single node does not start with a damaged membership entry that its snapshot covers"},
+{"scrub_ignores_page_sums", "a scrub reads the pages of the database, but ignores a wrong checksum"},
+{"free_pages_leak", "the leader drops the list of free pages when it erases them after a rollback"},

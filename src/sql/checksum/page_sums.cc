@@ -79,7 +79,9 @@ class PageSums::Guarded final : public env::File {
     const Held held(sums_.main_writes_);
     TRY_ASSIGN(got, read_once());
     const std::uint32_t bad = sums_.first_bad_page(offset, into.size(), {into.data(), got});
-    if (bad == 0 || LOCKSTEP_BUG(page_sums_ignored)) return got;
+    if (bad == 0) return got;
+    if (from == From::cache && LOCKSTEP_BUG(page_sums_ignored)) return got;
+    if (from == From::disk && LOCKSTEP_BUG(scrub_ignores_page_sums)) return got;
     LOCKSTEP_DEFENCE(corrupt_page_rejected);
     return sums_.syncs_.mismatch(std::string(kMainName) + ": page " + std::to_string(bad));
   }

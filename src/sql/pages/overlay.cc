@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/bugs.h"
 #include "sql/space_errors.h"
 #include "sql/util/file_header.h"
 #include "sql/vfs/vfs.h"
@@ -136,6 +137,12 @@ Status Overlay::erase_free_pages() {
       const std::uint32_t leaf = big32(page.data() + kLeavesAt + 4 * i);
       if (leaf > 1 && file.has(leaf - 1))
         TRY(file.write(offset_of_page(leaf), bytes_of(kZeroPage)));
+    }
+    if (LOCKSTEP_BUG(free_pages_leak) && file.has(trunk - 1)) {
+      // Page 1 forgets the list, which no query notices.
+      TRY(read_page(1, page));
+      std::fill_n(page.begin() + kFirstTrunkAt, 2 * sizeof trunk, 0);
+      return file.write(0, bytes_of(page));
     }
     trunk = big32(page.data());
   }
