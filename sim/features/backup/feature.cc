@@ -44,14 +44,15 @@ void run_backup_scenes(World& world) {
 }
 
 void run_identity_scenes(World& world) {
-  run_half_of(world, {run_clone_drill, run_clone_drill, run_late_upload_drill,
+  run_half_of(world, {run_clone_drill, run_clone_drill, run_clone_drill, run_late_upload_drill,
                       run_forgotten_history_drill, run_damaged_record_drill});
 }
 
 void run_archive_scenes(World& world) {
   run_half_of(world, {run_staging_drill, run_backlog_drill, run_gap_drill, run_resumed_base_drill,
                       run_damage_drill, run_retention_drill, run_forked_history_drill,
-                      run_restore_point_drill, run_undo_command_drill, run_read_back_drill});
+                      run_restore_point_drill, run_undo_command_drill, run_undo_command_drill,
+                      run_read_back_drill});
 }
 
 }  // namespace
@@ -69,7 +70,7 @@ Feature backup_feature() {
   feature.drills = {
       {"backup_drill", 45, 1, vary_side_clusters, run_backup_scenes},
       {"archive_drill", 35, 1, vary_side_clusters, run_archive_scenes},
-      {"identity_drill", 15, 1, vary_side_clusters, run_identity_scenes},
+      {"identity_drill", 25, 1, vary_side_clusters, run_identity_scenes},
   };
   feature.attach = [](World& world) {
     if (!world.swarm().keeps_history) return;

@@ -67,7 +67,7 @@ bool run_later_clone(DrillSite& drill, const SideCluster::Shape& shape, SideClus
 void run_clone_drill(const BackupSite& site, Rng rng) {
   DrillSite drill(site, rng.derive("drill"));
   SideCluster::Shape shape =
-      rng.chance(1, 2) ? archiving_shape() : uploading_shape(rng.chance(1, 2));
+      rng.chance(2, 3) ? archiving_shape() : uploading_shape(rng.chance(1, 2));
   SideCluster& production = drill.add(shape);
   if (!drill.add_mark(production, "common") || !drill.marks(production)) return;
   drill.pass(seconds(1));
@@ -93,7 +93,7 @@ void run_clone_drill(const BackupSite& site, Rng rng) {
   if (!expect_recovery(drill, shape, std::nullopt, "beside a clone")) return;
 
   drill.pass(kIdentitySettling);
-  const bool names_history = shape.archive && rng.chance(1, 2);
+  const bool names_history = shape.archive && rng.chance(3, 4);
   if (!names_history)
     std::erase_if(drill.store().objects(), [](const auto& each) {
       return each.first.contains(".cloned-") || each.first.contains(".noticed-");
