@@ -11,6 +11,7 @@
 
 #include "node/archive/cluster_marks.h"
 #include "node/archive/target.h"
+#include "sim/clients/final/healed_requests.h"
 #include "sim/features/archive/archive_oracle.h"
 #include "sim/features/archive/restore_oracle.h"
 #include "sim/features/archive/writer_oracle.h"
@@ -171,14 +172,14 @@ struct SimArchive::Bucket {
                                  "AND name NOT GLOB 'sqlite_*' GROUP BY name",
                              .response = {}};
     if (is_default_choice(original.history)) original.history.clear();
-    const auto response = world.ask(leader, {.method = "POST",
-                                             .target = "/db/query?level=none",
-                                             .headers = {{"content-type", "text/plain"}},
-                                             .body = original.query});
-    // A late request may have changed the state meanwhile.
-    static_assert(excluded("drills whose own requests fail"));
-    if (!response || response->status != 200 || response->body.contains("\"error\"") ||
-        !machine.running() || machine.node().applied() != archived)
+    const auto response = insist_at_leader(world, {.method = "POST",
+                                                   .target = "/db/query?level=linearizable",
+                                                   .headers = {{"content-type", "text/plain"}},
+                                                   .body = original.query});
+    if (!response) return;
+    // After a late request or a change of leader, the response need not show the archived state.
+    if ((world.leader() != leader || machine.node().applied() != archived) &&
+        excluded("archives that change during their last check"))
       return;
     original.response = response->body;
     run_archive_drill({world.queue(), world.trace(), world.violations(), store, calm_swarm().node},

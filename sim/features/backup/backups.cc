@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "api/backup/backup_names.h"
+#include "sim/clients/final/healed_requests.h"
 #include "sim/features/backup/recovery_drill.h"
 #include "sim/features/backup/upload_oracle.h"
 #include "sim/oracles/committed_log.h"
@@ -80,17 +81,15 @@ class SimBackups::Run {
     if (staging_) staging_->stop();
     // A request that has failed may still take effect.
     world_.run_for(seconds(1));
-    // The cluster may have no room left for the mark.
     if (!ask("/db/execute",
-             fmt::format("CREATE TABLE IF NOT EXISTS drill AS SELECT '{}' AS mark", kLastMark)) &&
-        excluded("drills whose own requests fail"))
+             fmt::format("CREATE TABLE IF NOT EXISTS drill AS SELECT '{}' AS mark", kLastMark)))
       return std::nullopt;
     if (!expect_backup("a write")) return std::nullopt;
     if (bucket_.store().options().may_read ? !check_mending() : !check_upload_only())
       return std::nullopt;
     if (!check_outage()) return std::nullopt;
     auto tables = ask("/db/query?level=linearizable", RecoveryDrill::kTablesQuery);
-    if (!tables || !world_.leader() || !expect_backup("an outage")) return std::nullopt;
+    if (!tables || !expect_backup("an outage")) return std::nullopt;
     return tables;
   }
 
@@ -231,13 +230,11 @@ class SimBackups::Run {
   }
 
   std::optional<std::string> ask(const std::string& path, const std::string& sql) {
-    if (!world_.leader()) return std::nullopt;
-    auto response = world_.ask(*world_.leader(), {.method = "POST",
-                                                  .target = path,
-                                                  .headers = {{"content-type", "application/json"}},
-                                                  .body = fmt::format(R"(["{}"])", sql)});
-    if (!response || response->status != 200 || response->body.contains("\"error\""))
-      return std::nullopt;
+    auto response = insist_at_leader(world_, {.method = "POST",
+                                              .target = path,
+                                              .headers = {{"content-type", "application/json"}},
+                                              .body = fmt::format(R"(["{}"])", sql)});
+    if (!response) return std::nullopt;
     return std::move(response->body);
   }
 

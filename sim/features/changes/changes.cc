@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "sim/clients/full_disks.h"
 #include "sim/machine/util/turn_watch.h"
 #include "sim/oracles/differential.h"
 #include "sim/world/proposals.h"
@@ -21,10 +22,7 @@ bool lacks_disk_space(const World& world, const ProposedWrite& write) {
   const auto has_small_quota = [](std::string_view command) {
     return !is_plenty(wire::decode_command(command).value().room);
   };
-  for (std::size_t i = 0; i < world.size(); ++i)
-    if (world.machine(i).disk().times_filled() > 0)
-      return std::ranges::any_of(write.commands, has_small_quota);
-  return false;
+  return has_filled_a_disk(world) && std::ranges::any_of(write.commands, has_small_quota);
 }
 
 WebhookSetup draw_webhook_setup(Rng rng) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/clients/answer.h"
+#include "sim/clients/final/healed_requests.h"
 #include "sim/machine/disk/log_layout.h"
 #include "sim/machine/util/excluded.h"
 
@@ -95,16 +96,11 @@ class DamageDrill {
                                .headers = {{"content-type", "application/json"}},
                                .body = R"j(["CREATE TABLE IF NOT EXISTS damage_drill(v)",)j"
                                        R"j("INSERT INTO damage_drill VALUES(1)"])j"};
-    for (int attempt = 0; attempt < 10; ++attempt) {
-      if (!await([this] { return world_.leader().has_value(); })) return false;
-      auto response = world_.ask(*world_.leader(), request);
-      if (!response) continue;
-      const Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});
-      if (answer.outcome != check::Outcome::ok || !answer.raft_index) continue;
-      acknowledged_ = LogIndex{*answer.raft_index};
-      return victim_.running();
-    }
-    return false;
+    auto response = insist_at_leader(world_, request);
+    if (!response) return false;
+    const Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});
+    acknowledged_ = LogIndex{answer.raft_index.value()};
+    return victim_.running();
   }
 
   // Returns false if the victim's log did not stay idle.

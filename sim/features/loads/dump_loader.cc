@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/clients/answer.h"
+#include "sim/clients/final/healed_requests.h"
 #include "sim/clients/workload.h"
 #include "sim/features/loads/loader.h"
 
@@ -53,8 +54,7 @@ void DumpLoader::load() {
 
 void DumpLoader::loaded(std::int64_t dump, const Exchange& exchange) {
   Answer answer = read_answer(exchange);
-  if (world_.swarm().draws(Fault::full_disk) && answer.outcome == check::Outcome::ok &&
-      exchange.response.body.contains("database or disk is full"))
+  if (answer.outcome == check::Outcome::ok && is_refused_by_quota(world_, exchange.response))
     answer.outcome = check::Outcome::fail;
   const bool is_ok = answer.outcome == check::Outcome::ok;
   if (is_ok && (answer.results.size() != 1 || !answer.results.front().error.empty()))

@@ -15,6 +15,7 @@
 #include "sim/features/undo/commit_undo.h"
 #include "sim/features/undo/table_undo.h"
 #include "sim/oracles/backup_oracle.h"
+#include "sim/oracles/integrity.h"
 #include "sim/world/world.h"
 #include "sql/restore/candidate.h"
 
@@ -212,11 +213,8 @@ class Importer {
     if (!is_loaded_) return true;
     // The index may still be wrong, so the imports end here.
     if (has_wrong_index) return false;
-    // A dump adds to the workload's tables, whose rows may have been written with this PRAGMA.
-    state.rows("PRAGMA ignore_check_constraints=ON");
-    const auto integrity = state.rows("PRAGMA integrity_check");
-    if (integrity.empty() || integrity[0][0] != "ok")
-      return report(import.rule, fmt::format("after {}, the database fails integrity_check", told));
+    if (const std::string error = integrity_error(current_); !error.empty())
+      return report(import.rule, fmt::format("after {}, integrity_check says: {}", told, error));
     return check_backup();
   }
 

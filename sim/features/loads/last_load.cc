@@ -11,10 +11,12 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/final/finale.h"
+#include "sim/clients/final/healed_requests.h"
 #include "sim/clients/workload.h"
 #include "sim/features/changes/change_client.h"
 #include "sim/features/changes/changes.h"
 #include "sim/features/loads/loader.h"
+#include "sim/oracles/integrity.h"
 #include "sql/backup/origin.h"
 #include "sql/executor.h"
 #include "sql/load_errors.h"
@@ -51,17 +53,12 @@ std::optional<bool> has_newer_table(World& world, std::size_t machine) {
   return answer.results.at(0).rows.at(0).at(0) == "1";
 }
 
-std::optional<api::Response> ask_leader(World& world, api::Request request) {
-  const auto leader = world.leader();
-  return leader ? world.ask(*leader, std::move(request)) : std::nullopt;
-}
-
 bool make_newer_table(World& world) {
-  auto response = ask_leader(world, {.method = "POST",
-                                     .target = "/db/execute",
-                                     .headers = {{"content-type", "application/json"}},
-                                     .body = R"j(["CREATE TABLE behind_the_copy(v)"])j"});
-  return response && response->status == 200 && response->body.find("error") == std::string::npos;
+  const api::Request request{.method = "POST",
+                             .target = "/db/execute",
+                             .headers = {{"content-type", "application/json"}},
+                             .body = R"j(["CREATE TABLE IF NOT EXISTS behind_the_copy(v)"])j"};
+  return insist_at_leader(world, request).has_value();
 }
 
 // The tags of the rows that are inserted with an idempotency key.
@@ -78,13 +75,10 @@ api::Request keyed_write(int tag) {
 }
 
 // The result of a request with one statement, if it has succeeded.
-std::optional<Answer> done_by_leader(World& world, api::Request request) {
-  auto response = ask_leader(world, std::move(request));
+std::optional<Answer> done_by_leader(World& world, const api::Request& request) {
+  auto response = insist_at_leader(world, request);
   if (!response) return std::nullopt;
-  Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});
-  const bool is_done = answer.outcome == check::Outcome::ok && !answer.results.empty() &&
-                       answer.results.front().error.empty();
-  return is_done ? std::optional(std::move(answer)) : std::nullopt;
+  return read_answer({.fate = Fate::answered, .response = std::move(*response)});
 }
 
 // Sends a write again, twice. Returns the number of its rows if it was acknowledged.
@@ -254,16 +248,12 @@ bool cut_forwarder(World& world, std::size_t via, const std::optional<Exchange>&
 }  // namespace
 
 void run_last_load(World& world) {
-  if (!world.leader()) return;
   Rng rng = world.rng().derive("last load");
   const bool copy_has_key = done_by_leader(world, keyed_write(kInTheCopy)).has_value();
-  auto copy = ask_leader(world, copy_request());
-  // Legal: where disks are full, or have rotted, nobody owes anything.
-  if ((!copy || copy->status != 200 || !make_newer_table(world)) &&
-      excluded("drills whose own requests fail"))
-    return;
+  auto copy = insist_at_leader(world, copy_request());
+  if (!copy || !make_newer_table(world)) return;
   const bool has_key = done_by_leader(world, keyed_write(kBehindTheCopy)).has_value();
-  auto later_copy = ask_leader(world, copy_request());
+  auto later_copy = insist_at_leader(world, copy_request());
   // Release 0.2.0 stamps no file, so the keys have to show whose it is.
   if (copy_has_key && world.rng().derive("unstamped").chance(1, 3)) sql::clear_origin(copy->body);
   std::optional<Exchange> answer;
@@ -281,9 +271,12 @@ void run_last_load(World& world) {
   if (!is_loaded) return;
   if (copy_has_key && !world.violations().any()) judge_replay(world, kInTheCopy);
   if (has_key && !world.violations().any()) judge_replay(world, kBehindTheCopy);
-  if (has_key && later_copy && later_copy->status == 200 && !world.violations().any())
+  if (has_key && later_copy && !world.violations().any())
     judge_foreign_load(world, std::move(later_copy->body));
   if (!world.violations().any()) judge_load_event(world);
+  if (auto loaded = insist_at_leader(world, copy_request()))
+    judge_integrity(world.violations(), world.now(), std::move(loaded->body),
+                    "the database after a load");
 }
 
 }  // namespace lockstep::sim

@@ -17,9 +17,11 @@
 #include "base/check.h"
 #include "restore/rows/commit_reversal.h"
 #include "sim/clients/answer.h"
+#include "sim/clients/final/healed_requests.h"
 #include "sim/clients/requests.h"
 #include "sim/features/undo/memory_files.h"
 #include "sim/oracles/committed_log.h"
+#include "sim/oracles/integrity.h"
 #include "sim/oracles/sqlite_file.h"
 #include "sim/world/world.h"
 #include "sql/backup/origin.h"
@@ -30,8 +32,11 @@ namespace {
 
 constexpr Rule kLostWrite{"undo lost a later write"};
 constexpr Rule kWrongUndo{"undo gives the wrong rows"};
+constexpr Rule kDrillRefused{"healthy request failed"};
 constexpr Duration kDrillBound = seconds(150);
-constexpr unsigned kDrillAttempts = 4;
+constexpr unsigned kDrillAttempts = 8;
+// The quota must recover within this many seconds after a disk was full.
+constexpr unsigned kQuotaAttempts = 30;
 constexpr unsigned kDrillRounds = 3;
 constexpr char kDrillKey[] = "undo drill ";
 
@@ -93,8 +98,7 @@ constexpr auto kAccidents = std::to_array<Accident>({
      "UPDATE @products SET name = 'sofa', cents = 9 WHERE id = 1"},
 });
 
-// The functions that return false or nullopt end the drill. Most do so without a violation, for
-// example if a quota leaves no room.
+// The functions that return false or nullopt have reported a violation, which ends the drill.
 class UndoDrill {
  public:
   UndoDrill(World& world, LogImage image, const std::function<void()>& inject_fault)
@@ -104,6 +108,9 @@ class UndoDrill {
         image_(std::move(image)) {}
 
   void run() {
+    const auto first = present_file();
+    if (!first) return;
+    was_intact_ = integrity_error(*first).empty();
     for (unsigned round = 0; round < kDrillRounds; ++round) {
       prefix_ = fmt::format("undo{}_", round);
       if (!undo_one()) return;
@@ -150,8 +157,8 @@ class UndoDrill {
   std::optional<Commit> make_mistake() {
     const auto index = write(accident_->mistake, 8, accident_->is_typed);
     if (!index) return std::nullopt;
-    auto before = image_.at(index->prev());
-    auto after = image_.at(*index);
+    auto before = file_at(index->prev());
+    auto after = file_at(*index);
     if (!before || !after) return std::nullopt;
     return Commit{.before = std::move(*before), .after = std::move(*after)};
   }
@@ -223,6 +230,9 @@ class UndoDrill {
   void rewind() {
     auto earlier = present_file();
     if (!earlier || !write("INSERT INTO @customers(id) VALUES(500)", 0)) return;
+    // An earlier import may have left a wrong index, for which a load may refuse the file.
+    if (!was_intact_ && excluded("wrong indexes in large loaded files")) return;
+    judge_integrity(world_.violations(), world_.now(), *earlier, "the database after an undo");
     sql::write_origin(*earlier, {.cluster = {}, .keeps_autoincrement = true});
     if (load(*earlier) != true || !write("INSERT INTO @customers(plan) VALUES('newest')", 0))
       return;
@@ -244,23 +254,19 @@ class UndoDrill {
     api::Request request = execution_of(sql);
     if (is_typed) request.headers.emplace_back("x-lockstep-options", "own-commit");
     const auto exchange = send_among_payments(std::move(request), payments);
-    if ((!exchange || !has_succeeded(*exchange)) && excluded("drills whose own requests fail"))
-      return std::nullopt;
+    if (!exchange || !expect_success(*exchange, named(sql))) return std::nullopt;
     return LogIndex{read_answer(*exchange).raft_index.value()};
   }
 
   // False: the cluster has refused it, because a check of the script failed.
   std::optional<bool> load(const std::string& body) {
-    const auto exchange =
-        send_among_payments(keyed(http_request("POST", "/db/load?timeout=10s", body)),
-                            body.starts_with("SQLite") ? 0 : 4);
+    const auto exchange = send_among_payments(http_request("POST", "/db/load?timeout=10s", body),
+                                              body.starts_with("SQLite") ? 0 : 4);
     if (!exchange) return std::nullopt;
     if (has_succeeded(*exchange)) return true;
     const std::string& response = exchange->response.body;
-    if (response.contains("constraint failed")) return false;
-    if (response.contains(" (line ") && !response.contains("disk is full") &&
-        !response.contains("timeout"))
-      report(kWrongUndo, "its script failed: " + response);
+    if (response.contains("constraint failed") && !body.starts_with("SQLite")) return false;
+    report(kWrongUndo, "its load failed: " + response);
     return std::nullopt;
   }
 
@@ -278,10 +284,10 @@ class UndoDrill {
     }
     const std::size_t position = payments / 2;
     requests.insert(requests.begin() + static_cast<std::ptrdiff_t>(position), std::move(request));
-    const auto exchanges = send_until_decided(requests);
+    const auto exchanges = send_until_admitted(requests);
     if (!exchanges) return std::nullopt;
     for (std::size_t i = 0; i < exchanges->size(); ++i)
-      if (i != position && !has_succeeded((*exchanges)[i])) return std::nullopt;
+      if (i != position && !expect_success((*exchanges)[i], "a payment")) return std::nullopt;
     return judge_request_counts(*exchanges) ? std::optional((*exchanges)[position]) : std::nullopt;
   }
 
@@ -306,9 +312,27 @@ class UndoDrill {
     return true;
   }
 
-  // Sends all at once. Their idempotency keys make it safe to send them again.
-  std::optional<std::vector<Exchange>> send_until_decided(const std::vector<api::Request>& all) {
+  // A request that the disk quota refuses has no effect, so it is sent again with a new key.
+  std::optional<std::vector<Exchange>> send_until_admitted(const std::vector<api::Request>& all) {
     std::vector<Exchange> exchanges(all.size());
+    for (unsigned attempt = 0; attempt < kQuotaAttempts; ++attempt) {
+      std::vector<api::Request> with_keys;
+      for (const api::Request& request : all) with_keys.push_back(keyed(request));
+      if (!send_until_decided(with_keys, exchanges, attempt == 0)) return std::nullopt;
+      for (Exchange& exchange : exchanges)
+        if (is_refused_by_quota(world_, exchange.response)) exchange = {};
+      if (std::ranges::all_of(exchanges, is_decided)) return exchanges;
+      world_.run_for(seconds(1));
+    }
+    report(kDrillRefused,
+           fmt::format("the disk quota still refuses a write {} s after the disks got room again",
+                       kQuotaAttempts));
+    return std::nullopt;
+  }
+
+  // Sends all undecided requests at once. Their idempotency keys make it safe to send them again.
+  bool send_until_decided(const std::vector<api::Request>& all, std::vector<Exchange>& exchanges,
+                          bool may_inject) {
     for (unsigned attempt = 0; attempt < kDrillAttempts; ++attempt) {
       std::size_t machine = rng_.below(world_.size());
       while (world_.is_lost(machine)) machine = (machine + 1) % world_.size();
@@ -322,17 +346,29 @@ class UndoDrill {
           arrived->emplace_back(i, std::move(exchange));
         });
       }
-      const bool has_fault = attempt == 0 && rng_.chance(1, 4);
+      const bool has_fault = may_inject && attempt == 0 && rng_.chance(1, 4);
       if (has_fault) inject_fault_();
       world_.run_until(
           [&] { return arrived->size() == sent || world_.machine(machine).starts() != starts; },
           kDrillBound);
       if (has_fault) world_.heal();
-      if (!world_.run_until([this] { return world_.converged(); }, kDrillBound)) break;
+      if (!world_.run_until([this] { return world_.converged(); }, kDrillBound))
+        return report("no progress", "the cluster did not converge: " + world_.progress_text());
       for (auto& [i, exchange] : *arrived) exchanges[i] = std::move(exchange);
-      if (std::ranges::all_of(exchanges, is_decided)) return exchanges;
+      if (std::ranges::all_of(exchanges, is_decided)) return true;
+      world_.run_for(attempt * seconds(1));
     }
-    return std::nullopt;
+    const api::Response& last = std::ranges::find_if_not(exchanges, is_decided)->response;
+    return report(kDrillRefused,
+                  fmt::format("a request failed {} times, last with: {:.300}", kDrillAttempts,
+                              last.body.empty() ? "no response" : last.body));
+  }
+
+  bool expect_success(const Exchange& exchange, std::string_view what) {
+    world_.violations().judged(kDrillRefused);
+    return has_succeeded(exchange) ||
+           report(kDrillRefused,
+                  fmt::format("{:.100} failed: {:.300}", what, exchange.response.body));
   }
 
   static bool is_decided(const Exchange& exchange) {
@@ -345,10 +381,10 @@ class UndoDrill {
   }
 
   api::Request execution_of(std::string_view sql) {
-    return keyed({.method = "POST",
-                  .target = "/db/execute?transaction&raft_index&timeout=10s",
-                  .headers = {{"content-type", "application/json"}},
-                  .body = fmt::format(R"(["{}"])", named(sql))});
+    return {.method = "POST",
+            .target = "/db/execute?transaction&raft_index&timeout=10s",
+            .headers = {{"content-type", "application/json"}},
+            .body = fmt::format(R"(["{}"])", named(sql))};
   }
 
   api::Request keyed(api::Request request) {
@@ -363,7 +399,15 @@ class UndoDrill {
   }
 
   std::optional<std::string> present_file() {
-    return image_.at(LogIndex{world_.raft_oracle().committed().size()});
+    return file_at(LogIndex{world_.raft_oracle().committed().size()});
+  }
+
+  std::optional<std::string> file_at(LogIndex index) {
+    auto file = image_.at(index);
+    if (!file)
+      report("history could not be checked",
+             fmt::format("an entry up to index {} is not known", index.value));
+    return file;
   }
 
   bool report(Rule rule, const std::string& problem) {
@@ -378,9 +422,10 @@ class UndoDrill {
   Rng rng_;
   LogImage image_;
   unsigned requests_ = 0;
+  bool was_intact_ = false;  // The database passed integrity_check before the drill.
   // Of the present round.
   std::string prefix_;
-  const Accident* accident_ = nullptr;
+  const Accident* accident_ = kAccidents.data();
   bool has_index_ = false;
   std::string payments_;  // The SQL of all that were sent.
 };

@@ -1,0 +1,130 @@
+// The simulator accepts a failure only for as long as the fault that explains it lasts.
+#include <cstdint>
+#include <string>
+
+#include "sim/clients/final/healed_requests.h"
+#include "sim/clients/requests.h"
+#include "sim/features/changes/gap_causes.h"
+#include "sim/features/undo/commit_undo.h"
+#include "sim/oracles/integrity.h"
+#include "sim/oracles/sqlite_file.h"
+#include "tests/sim/support/drama.h"
+
+namespace lockstep::sim {
+namespace THIS_FILE {
+
+class Excuses : public Drama {
+ protected:
+  void SetUp() override {
+    Swarm swarm = calm_swarm();
+    swarm.asks_for_grounds = true;
+    begin(swarm, 1);
+  }
+  // The world does not learn of this damage, just as if the node had caused it.
+  void break_manifest() {
+    world->crash(2, {}, std::nullopt);
+    for (const std::uint64_t offset : {24, 4096 + 24})
+      world->machine(2).disk().flip_bit("manifest", offset, 0);
+  }
+  void fail_start() { world->reopened(world->machine(2), fail(Errc::io, "bad descriptor")); }
+};
+
+TEST(DiskDamage, it_lasts_until_it_is_overwritten_and_synced) {
+  SimDisk disk(Rng(1));
+  const auto overwrite = [&disk](std::uint64_t offset, bool syncs) {
+    const auto file = disk.open("f", env::OpenMode::create).value();
+    return file->write(offset, "abcd") && (!syncs || file->sync());
+  };
+  ASSERT_TRUE(overwrite(0, true) && disk.sync_dir());
+  disk.flip_bit("f", 1, 0);
+  ASSERT_TRUE(overwrite(2, true));
+  EXPECT_EQ(disk.wrong_bytes().size(), 1u);
+  ASSERT_TRUE(overwrite(0, false));
+  EXPECT_TRUE(disk.wrong_bytes().empty());
+  EXPECT_TRUE(disk.has_damage());
+  disk.lose_power(Loss::all);
+  EXPECT_EQ(disk.wrong_bytes().size(), 1u);
+  ASSERT_TRUE(overwrite(0, true));
+  EXPECT_FALSE(disk.has_damage());
+}
+
+TEST_F(Excuses, damage_that_was_repaired_explains_no_second_repair) {
+  break_manifest();
+  world->expect_difference(2);
+  world->start_machine(2);
+  EXPECT_TRUE(world->damage(2).any_file);
+  ASSERT_TRUE(converge(*world, seconds(60))) << violation();
+  ASSERT_EQ(world->repairs(), 1u);
+  EXPECT_FALSE(world->damage(2).any_file) << "the power-loss checks must resume";
+  break_manifest();
+  world->start_machine(2);
+  EXPECT_TRUE(violation().starts_with("repair started without a fault")) << violation();
+}
+
+TEST_F(Excuses, an_io_error_at_a_start_needs_a_fault_during_that_start) {
+  world->crash(2, {}, std::nullopt);
+  world->fail_folder(2, Refusal::list);
+  world->start_machine(2);
+  EXPECT_FALSE(world->machine(2).running());
+  ASSERT_TRUE(converge(*world, seconds(30))) << violation();
+  fail_start();
+  EXPECT_EQ(violation(), "node failed to start: n3: bad descriptor");
+}
+
+TEST_F(Excuses, the_undo_drill_reports_a_write_that_fails) {
+  ASSERT_TRUE(insist_at_leader(
+      *world, http_request("POST", "/db/execute", R"j(["CREATE TABLE undo0_audit(v)"])j")));
+  const LogIndex index{world->raft_oracle().committed().size()};
+  const auto backup = insist_at_leader(*world, http_request("GET", "/db/backup"));
+  run_commit_undo(*world, LogImage(*world, backup.value().body, index), [] {});
+  EXPECT_TRUE(violation().starts_with("healthy request failed")) << violation();
+}
+
+TEST_F(Excuses, a_final_check_reports_a_preparation_that_keeps_failing) {
+  EXPECT_FALSE(
+      insist_at_leader(*world, http_request("POST", "/db/execute", R"(["DELETE FROM absent"])")));
+  EXPECT_TRUE(violation().contains("no such table: absent")) << violation();
+}
+
+TEST(FeedGaps, a_full_disk_explains_only_what_its_commits_could_drop) {
+  GapCauses causes(Swarm::Changes{}.retention_bytes);
+  causes.proposed(9, false);
+  EXPECT_FALSE(causes.note_removal(5));
+  causes.proposed(10, true);
+  causes.proposed(20, false);
+  EXPECT_TRUE(causes.note_removal(5));
+  EXPECT_FALSE(causes.note_removal(10));
+  EXPECT_TRUE(causes.explains_incomplete(10, "not captured for lack of disk space"));
+  EXPECT_FALSE(causes.explains_incomplete(20, "not captured for lack of disk space"));
+}
+
+TEST_F(Excuses, a_small_retention_explains_a_gap_only_once_the_log_has_reached_it) {
+  const auto objection_after = [](int bytes) {
+    SqliteFile file;
+    EXPECT_TRUE(
+        file.run("PRAGMA writable_schema=ON; CREATE TABLE sqlite_lockstep_changes AS "
+                 "SELECT 1 AS id, x'00' AS events, " +
+                 std::to_string(bytes) + " AS position"));
+    GapCauses causes(4'000);
+    causes.proposed(9, false);
+    EXPECT_TRUE(causes.note_removal(0));
+    return causes.objection_at(9, [&file] { return file.bytes(); });
+  };
+  EXPECT_EQ(objection_after(4'000), "");
+  EXPECT_NE(objection_after(2'000), "");
+}
+
+TEST_F(Excuses, the_integrity_check_accepts_an_ignored_constraint_but_no_wrong_index) {
+  SqliteFile file;
+  ASSERT_TRUE(
+      file.run("CREATE TABLE t(a CHECK(a > 1), b); CREATE INDEX i ON t(a);"
+               "PRAGMA ignore_check_constraints=ON; INSERT INTO t VALUES(1, 2)"));
+  EXPECT_EQ(integrity_error(file.bytes()), "");
+  ASSERT_TRUE(
+      file.run("PRAGMA writable_schema=ON;"
+               "UPDATE sqlite_schema SET sql = 'CREATE INDEX i ON t(b)' WHERE name = 'i'"));
+  EXPECT_EQ(integrity_error(file.bytes()), "row 1 missing from index i");
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::sim
