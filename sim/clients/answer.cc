@@ -151,6 +151,7 @@ void take_lack_of_room_for_failure(Answer& answer) {
                       std::ranges::any_of(answer.results, [&](const StatementAnswer& each) {
                         return each.error.starts_with(kFull);
                       });
+  // A write may fail on a full disk, and must then have no effect.
   if (lacked && answer.outcome == check::Outcome::ok && excluded("writes that fail on a full disk"))
     answer.outcome = check::Outcome::fail;
 }

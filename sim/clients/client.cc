@@ -136,6 +136,8 @@ Task Client::draw_task() {
   if (task.value % 4 == 0) task.min_index = newest_index_;
   const std::size_t bytes = world_.swarm().long_write_bytes;
   if (bytes > 0 && rng_.chance(1, 20)) task.bytes = bytes;
+  // The checkers of these clients need each retry to find its key, so they send none that could
+  // expire.
   task.has_key = can_have_key(task.act) && rng_.chance(1, 3) &&
                  !(world_.swarm().expires_keys && excluded("short key retention with retries"));
   const bool may_be_slow = task.act == Act::transfer || task.act == Act::insert_random;

@@ -165,6 +165,7 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
   }
   const bool is_infinite =
       status == 500 && seen.exchange.response.body.find("unsupported value") != std::string::npos;
+  // JSON has no infinite numbers, so such a result gives HTTP 500.
   if (is_infinite && asked.status == 0 && excluded("results that JSON cannot represent")) {
     ++count.failed;
     return std::nullopt;

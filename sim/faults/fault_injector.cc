@@ -43,6 +43,7 @@ std::size_t FaultInjector::damageable(std::size_t machine) {
   if (machine >= world_.swarm().nodes) return machine;  // A learner is part of no quorum.
   if (std::ranges::find(damaged_, machine) != damaged_.end()) return machine;
   const bool one_more = damaged_.size() < world_.swarm().damaged_max;
+  // A repair needs an intact quorum, so at most one voter of three, or two of five, is damaged.
   if (!one_more && excluded("corruption of a majority")) return damaged_[machine % damaged_.size()];
   damaged_.push_back(machine);
   return machine;

@@ -278,6 +278,7 @@ void Nemesis::roll_back(std::size_t machine) {
 
 void Nemesis::roll_back_soon(std::size_t machine) {
   if (!active()) return;
+  // Until the leader notices a rollback, the node can vote with its short log.
   if (world_.could_go_back(machine) || !excluded("disk rollback while other nodes lag")) {
     goes_back_ = false;
     return with_restart(Verb::restore_disk, machine);

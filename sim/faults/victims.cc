@@ -27,6 +27,7 @@ std::optional<std::size_t> victim_of_damage(const World& world, FaultInjector& i
                                             std::size_t machine) {
   const std::size_t victim = injector.damageable(machine);
   // The faults of other seeds begin when the cluster has formed.
+  // Before the other voters have joined, the damaged node may have the only copy of the log.
   if (world.swarm().faults_from_start && !other_voters_have_joined(world, victim) &&
       excluded("damage before the other voters have joined"))
     return std::nullopt;
@@ -35,6 +36,8 @@ std::optional<std::size_t> victim_of_damage(const World& world, FaultInjector& i
 
 std::optional<std::size_t> victim_of_change(const World& world, FaultInjector& injector,
                                             std::size_t machine) {
+  // In a seed that damages disks, a removed or demoted voter counts as damaged, because the rest
+  // must still be a quorum.
   if (!damages_disks(world.swarm()) || !excluded("removals that leave half of the voters damaged"))
     return machine;
   return victim_of_damage(world, injector, machine);

@@ -119,6 +119,8 @@ Differential::Differential(Violations& violations, TimePoint now,
 }
 
 Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWrite> writes) {
+  // The states with which backups and the change feed are compared come from a replica that applies
+  // the committed log. Its last state must equal plain SQLite's.
   static_assert(excluded("the code that applies pages"));
   TRY(database_->apply({&entry, 1}));
   Unknown unknown = Unknown::nothing;
@@ -179,6 +181,7 @@ void Differential::judge_seed(const wire::Command& command, LogIndex index) {
   violations_.judged("random seed reused");
   const bool is_new =
       seed_halves_.insert(command.seed.low).second && seed_halves_.insert(command.seed.high).second;
+  // Plain SQLite derives random() from the leader's seed. No seed may be used twice.
   static_assert(excluded("random seeds"));
   if (is_new || violations_.any()) return;
   violations_.report(now_, "random seed reused",
@@ -199,19 +202,25 @@ bool Differential::is_executed(const wire::Command& command, const sql::CommandR
 
 Differential::Unknown Differential::follow(const wire::Command& command, const ExecutedWrite& write,
                                            LogIndex index) {
+  // After a load, plain SQLite resumes from the replica's file. Other checks compare a loaded
+  // database with its source.
   if (is_load(command) && excluded("the database after a load")) return Unknown::all;
   const std::string said = text_of(write.result);
   // That it has met a bound is not taken on the node's word alone.
   const bool is_bounded =
       has_few_steps_ || command.db_timeout > Duration::zero() || !is_plenty(command.room);
+  // Plain SQLite has no quota and no db_timeout. An atomic request that hits one must change
+  // nothing. After any other, the comparison resumes from the node's file.
   if (is_bounded && met_a_bound(said) && excluded("writes that hit a resource limit"))
     return is_all_or_nothing(command) ? Unknown::counters : Unknown::all;
   const std::string right = text_of(
       plain_->run(command, write.reserved.empty() ? KeyChoice() : keys_above(write.reserved)));
   const auto optimizes = [](const wire::Statement& each) { return each.sql == "PRAGMA optimize"; };
+  // What PRAGMA optimize analyzes depends on the earlier queries of the leader's connection.
   if (std::ranges::any_of(command.statements, optimizes) && excluded("query plans of writes"))
     return Unknown::all;
   const auto vacuums = [](const wire::Statement& each) { return each.sql == "VACUUM"; };
+  // After a VACUUM, the last row ID depends on Lockstep's system tables.
   if (std::ranges::any_of(command.statements, vacuums) && excluded("the last row ID after VACUUM"))
     return command.statements.size() == 1 ? Unknown::counters : Unknown::all;
   violations_.judged("write result differs from plain SQLite");

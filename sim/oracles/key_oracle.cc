@@ -68,6 +68,9 @@ bool KeyOracle::has_expired(const Stored& stored, const sql::CommandResult& resu
                     "kept, and up to {} for {} ms",
                     stored.key, is_known ? "still known" : "forgotten", age_ms, newer,
                     retention_.count_min, retention_.count_max, retention_.age_ms));
+  // While an idempotency key may either be kept or deleted, the leader's result says which. A
+  // queued batch or a dated key may be refused as too old once more than the minimum number of keys
+  // were stored.
   static_assert(excluded("keys between their limits"));
   return !is_known;
 }

@@ -69,6 +69,8 @@ void LifeOracle::logged(Machine& machine, std::string_view module, std::string_v
   Stop& stop = processes_[machine.number()].stop.value();
   if (module == "queue")
     std::from_chars(line.data(), line.data() + line.size(), stop.losses_logged);
+  // A node that logs a snapshot installation, or that no voter can take over, need not take a
+  // snapshot or transfer leadership.
   if (line.contains("a snapshot from another node is being installed") &&
       excluded("the log of a stopping node"))
     stop.installs_snapshot = true;
@@ -94,6 +96,9 @@ void LifeOracle::reopened(const Machine& machine) {
 }
 
 void LifeOracle::check_recovery(const Machine& machine, Process& process) {
+  // The time limits for stopping after a removal and for renaming peers.json count from the moment
+  // at which the node's status reports either. The removal drill requires a removed node to report
+  // it.
   static_assert(excluded("a node's word on its removal and recovery"));
   if (!machine.node().core().leader() || machine.node().status().recovering)
     return process.recovered_since.reset();
@@ -258,6 +263,8 @@ void LifeOracle::check_requests(const Machine& machine, const Stop& stop) {
 // An empty queue claims to have written everything that the process has ever accepted.
 LifeOracle::Written::Written(const api::WriteQueue& queue)
     : last(queue.status().requests == 0 ? UINT64_MAX : queue.status().last_sequence) {
+  // A write that the queue reports as failed or still queued need not be in the database. A client
+  // that waits must get an error exactly if its write is invalid.
   static_assert(excluded("the failures of a write queue"));
   for (const auto& failure : queue.failures()) failed.insert(failure.sequence);
   // The queue has forgotten its older failures.

@@ -32,6 +32,8 @@ bool NewKey::is_free(std::int64_t rowid) const {
 }
 
 int step_with_keys(sqlite3_stmt* statement, const KeyChoice& choice) {
+  // Plain SQLite gets the shim's correction of REPLACE too, because it would otherwise corrupt its
+  // own index. tests/sql/exec/execute_test.cc checks that correction.
   static_assert(excluded("the undo of a failed REPLACE"));
   if (!choice) return lockstep_sqlite3_step(statement, nullptr);
   const KeyChoice* context = &choice;

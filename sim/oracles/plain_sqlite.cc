@@ -357,6 +357,8 @@ PlainSqlite::PlainSqlite(std::string file) : state_(std::make_unique<State>()) {
   define("rand", -1, &drawn_fraction);
   define("uuidv4", -1, &drawn_uuid);
   define("uuidv7", -1, &timed_uuid);
+  // Oracles use the product's code to parse and render JSON, to decode commands and archive
+  // objects, and for Lockstep's own SQL functions. Unit tests and golden files cover that code.
   static_assert(excluded("shared parsers and functions"));
   // These keep no state, so sharing their code hides no mistake of the replication.
   CHECK(sql::install_library(db) == SQLITE_OK);

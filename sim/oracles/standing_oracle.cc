@@ -17,6 +17,9 @@ void StandingOracle::after_step(TimePoint now, const Machine& machine) {
   while (!seen.owed.empty() && seen.owed.front().first <= node.applied()) seen.owed.pop_front();
   if (core.commit() > (seen.owed.empty() ? node.applied() : seen.owed.back().first))
     seen.owed.emplace_back(core.commit(), machine.clock().now());
+  // Oracles read each node's role, term, indexes and last contacts. They compare votes,
+  // acknowledgements and durable indexes with the messages and disk writes that they see, but not
+  // the times of contact.
   static_assert(excluded("the state of the Raft core"));
   if (const auto heard = core.leader_contact()) seen.heard = heard;
   if (core.role() != raft::Role::leader) return seen.leads_since.reset();

@@ -132,6 +132,8 @@ void AgedCluster::set_store_down(bool is_down) {
 }
 
 bool AgedCluster::store_has_worked_for(Duration span) const {
+  // The archive, the backup and the length of the log are not checked while the store is down and
+  // for some minutes afterwards. Expired changes may remain while the webhook is down.
   static_assert(excluded("retention during an outage"));
   return store_up_since_ && now() - *store_up_since_ >= span;
 }

@@ -93,6 +93,9 @@ void FeedRetentionOracle::check_webhook() {
 
 // Also checks that nothing was deleted too early since the last call.
 bool FeedRetentionOracle::read_extent() {
+  // The extent of the change log and the stored keys come from the node's system tables. The feed
+  // must have every commit above that floor, and the oldest key that is owed must still answer a
+  // retry.
   static_assert(excluded("the system tables of an aged node"));
   const auto row = cluster_.query(
       "SELECT state.entry, oldest.position, newest.position + length(newest.events), oldest.stamp "
@@ -143,6 +146,8 @@ void FeedRetentionOracle::check_deletion(const LogExtent& before,
                                          const std::vector<RowCommit>& commits) {
   std::set<std::uint64_t> entries;
   for (const RowCommit& commit : commits) entries.insert(commit.index);
+  // Idle time passes in strides, so a timer may be three strides late. Expired keys and changes may
+  // remain while each later write deletes two keys or 512 KiB, and changes for another 30 minutes.
   static_assert(excluded("late timers and deletions"));
   const Duration age = burst_began_ - log_.oldest;
   const std::uint64_t deleted = log_.begin - before.begin;

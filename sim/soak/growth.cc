@@ -61,6 +61,9 @@ void GrowthOracle::check_database(std::uint64_t feed_bytes) {
   const std::uint64_t rows = static_cast<std::uint64_t>(table.rows) + cluster_.sizes.keys;
   peak_content_bytes_ = std::max(peak_content_bytes_, static_cast<std::uint64_t>(table.bytes) +
                                                           (rows * kRowOverheadBytes) + feed_bytes);
+  // The database may take twice its content plus 1 MiB, and the other bounds are as loose. The work
+  // of a write is not counted while it deletes expired changes, and memory is not measured under a
+  // sanitizer.
   static_assert(excluded("bounds on the growth of an aged node"));
   const auto pages = cluster_.query("PRAGMA page_count");
   if (!pages) return;

@@ -25,6 +25,7 @@ Swarm draw_marathon(const Rng& rng, bool is_busy) {
   Swarm swarm;
   do {
     swarm = draw_swarm(rng.derive("swarm", draws++));
+    // Larger clusters, a second cluster and a 4 MB row would make hours of virtual time too slow.
   } while ((swarm.machines() > 3 || swarm.ballast_bytes > 0 || swarm.draws(Fault::trade_address)) &&
            excluded("expensive configurations in soak tests"));
   swarm.acts = {};

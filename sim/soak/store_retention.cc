@@ -67,6 +67,8 @@ void StoreRetentionOracle::check_schedule() {
 }
 
 void StoreRetentionOracle::check_objects(const std::vector<node::ObjectName>& objects) {
+  // The time and index of each base come from its name. Restores are compared with what clients
+  // were told.
   static_assert(excluded("the names of an aged archive"));
   const TimePoint now = cluster_.now();
   const WallTime window = cluster_.wall_at(now - kDocumentedRetention);

@@ -27,6 +27,9 @@ void check_scrubs(AgedCluster& cluster, std::size_t machine) {
   const auto least = uptime < first ? 0 : 1 + ((uptime - first) / (interval + kTimerSlack));
   const auto most = 1 + (uptime / interval);
   const Machine& host = cluster.world.machine(machine);
+  // The node's own counters say when VACUUM, PRAGMA optimize and scrubs ran. A reported VACUUM must
+  // have raised the schema version, and the last scrub must repair a corrupt vote. Nothing confirms
+  // PRAGMA optimize.
   static_assert(excluded("the maintenance counters of an aged node"));
   const auto passes = static_cast<std::int64_t>(host.node().status().scrub.passes);
   cluster.expect("maintenance did not run", least <= passes && passes <= most,

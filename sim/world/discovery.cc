@@ -36,6 +36,7 @@ void draw_discovery(Rng rng, Swarm& swarm) {
   if (rng.chance(2, 5)) {
     discovery.mode = DiscoveryMode::key;
     forbid(Fault::lost_founder);
+    // The key names only the leader, so members that all moved cannot meet.
     if (!excluded("address changes with key-value discovery")) return;
     for (const Fault fault : {Fault::move, Fault::move_all, Fault::trade_address}) forbid(fault);
     return;
@@ -43,16 +44,20 @@ void draw_discovery(Rng rng, Swarm& swarm) {
   discovery.mode = DiscoveryMode::dns;
   discovery.expect = swarm.nodes;
   if (swarm.nodes > 1 && rng.chance(1, 2)) discovery.expect = rng.between(2, (swarm.nodes + 1) / 2);
+  // Two groups of -bootstrap-expect voters that never hear of each other form two clusters.
   discovery.partial = swarm.nodes < 2 * discovery.expect ||
                       !excluded("partial DNS answers for two disjoint groups");
   discovery.foreign = rng.chance(1, 4);
   discovery.dead_record = rng.chance(1, 4);
+  // A node that crashes during the bootstrap may store initial members that the others abandon, and
+  // then needs an operator.
   if (discovery.expect < swarm.nodes && excluded("crashes while DNS lists spare voters")) {
     swarm.faults_from_start = false;
     forbid(Fault::lost_founder);
     forbid(Fault::lost_disk);
     if (damages()) forbid(Fault::change_member);
   }
+  // If DNS listed most of another cluster, a node with an empty disk would join that cluster.
   if (damages() && excluded("DNS that lists most of another cluster")) forbid(Fault::trade_address);
 }
 

@@ -70,8 +70,10 @@ bool World::neighbours_are_well() {
 
 void World::recover_all(const std::vector<Duration>& restart_after) {
   const bool all_hold = std::ranges::all_of(lives_, &Life::holds_members);
+  // An empty node does not start with peers.json.
   if (!all_hold && excluded("forced recovery before all nodes have joined")) return;
   const bool agree = !swarm_.draws(Fault::change_member) || agree_on_members();
+  // A listed node that was removed blocks the recovery.
   if (!agree && excluded("forced recovery during a membership change")) return;
   trace_.emit(EventKind::admin, "forced_recovery", Trace::kCluster);
   std::string file;
@@ -88,6 +90,9 @@ void World::recover_all(const std::vector<Duration>& restart_after) {
 }
 
 bool World::repeat_missed_recovery() {
+  // If a node gets peers.json again before it has renamed that file, it can keep the first
+  // recovery's cluster ID. The simulator starts it with the file once more, as its log advises, and
+  // the cluster must then converge.
   static_assert(excluded("a node that takes two forced recoveries for one"));
   const auto led_by = leader();
   if (!led_by || violations_.any()) return false;
@@ -108,6 +113,7 @@ bool World::repeat_missed_recovery() {
 }
 
 void World::allow_recovery() {
+  // A recovery replaces all members at once. The checks resume when every node has finished it.
   if (excluded("membership checks after a forced recovery")) raft_oracle_->allow_recovery();
   recovery_allowed_ = true;
 }

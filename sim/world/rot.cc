@@ -149,6 +149,7 @@ std::vector<RotPlace> spare_slots_of(Machine& machine) {
       alone.replace(storage::kSlotBytes - at, storage::kSlotBytes, storage::kSlotBytes, '\0');
       other.replace(at, storage::kSlotBytes, storage::kSlotBytes, '\0');
       const bool is_spare = holds(name, alone) && holds(name, other);
+      // A node that loses both copies of its vote cannot repair itself.
       if (is_spare || !excluded("corruption of both copies of the vote"))
         slots.push_back({name, at});
     }

@@ -60,6 +60,8 @@ void draw_faults(Rng rng, Swarm& swarm) {
   if (apart && (swarm.faults_from_start || rotting + losing + founder > 0)) back = 0;
   if (apart && back > 0) changes = 0;
   auto& recovery = swarm.faults[static_cast<std::size_t>(Fault::recover)];
+  // The quorum of a forced recovery is every node in peers.json, so an operator would have to take
+  // a node that cannot be repaired out of that file.
   if (rotting + losing + founder + back > 0 &&
       excluded("forced recovery with a node that cannot be repaired"))
     recovery = 0;
@@ -69,6 +71,7 @@ void draw_faults(Rng rng, Swarm& swarm) {
   // A second cluster costs as much as the first.
   if (!rng.derive("neighbours").chance(1, 6)) trades = 0;
   if (swarm.nodes < 3 && excluded("foreign messages to a single-node cluster")) trades = 0;
+  // A recovery waits for the nodes at their listed addresses.
   if (recovery > 0 && excluded("forced recovery with address changes"))
     moves = all_move = trades = 0;
   swarm.drift_ppm_max = one_of<std::int64_t>(rng, {0, 100, 50'000});
@@ -97,6 +100,8 @@ void draw_network(Rng rng, Swarm& swarm) {
   network.in_order = rng.chance(1, 3);
   if (!swarm.any_fault()) return;
   network.straggler_per_10k *= one_of(rng, {1u, 1u, 20u});
+  // On an ordered link a late message delays all later ones, so with many no election could
+  // succeed.
   if (network.in_order && excluded("many late messages on ordered links"))
     network.straggler_per_10k = std::min(network.straggler_per_10k, 50u);
   network.loss_per_10k = one_of(rng, {0u, 0u, 50u, 500u, 2000u});

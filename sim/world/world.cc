@@ -144,6 +144,7 @@ node::NodeOptions World::node_options(std::size_t number, std::uint64_t start) c
   if (swarm_.expect && options.voter) options.expect.members = swarm_.nodes;
   // The first one founds the cluster; should it be removed, it joins like the others. (Whom it was
   // asked to remove before anything was durable, a power loss has made the founder again.)
+  // Without a join list, a first node that was removed would bootstrap a second cluster.
   const bool told = number < lives_.size() && lives_[number].told_to_join && !cluster_.is_nil() &&
                     excluded("rejoining without a join list");
   const bool joins = number > 0 || swarm_.expect || told ||

@@ -250,6 +250,8 @@ void World::heal() {
     ++lives_[i].pauses;
     lives_[i].restart_after_stop = milliseconds(1);
     machine.resume();
+    // Nodes that have all moved cannot find each other, so the operator restarts them with the
+    // current addresses.
     if (moved_ && !discovery_ && excluded("outdated join lists")) crash(i, {}, milliseconds(1));
     if (!machine.running() && !machine.repairing()) restart_later(i, milliseconds(1));
   }

@@ -14,6 +14,13 @@ namespace {
 // Without concurrent mode every rowid must be SQLite's own, so the oracles are told none.
 sql::GeneratedKeys keys_for_oracles(const sql::GeneratedKeys& keys, const Swarm& swarm,
                                     const Machine& leader) {
+  // A client sees only the last rowid of a statement, and a row that its own transaction removes is
+  // never stored. So the leader's report says which rowids plain SQLite tries. Each must be free
+  // and must be the one that the client saw. If a rowid of a Hrana transaction differs from
+  // SQLite's own, the rowids of all its tables must equal those in the pages of its entry; other
+  // tables are compared at the end of the run. Only the rowid of a row that was neither seen nor
+  // stored rests on the report. Nothing limits how many rowids are skipped. The oracle for racing
+  // programs takes keys only from rows that clients read.
   static_assert(excluded("generated keys in concurrent mode"));
   if (keys.empty() || swarm.concurrent_transactions || swarm.switches_transaction_mode) return keys;
   const auto settings = node::settings_of(leader.node().core().membership());
@@ -29,6 +36,11 @@ void World::configure_handler(Machine& machine, api::HandlerOptions& options) {
 node::NodeOptions World::observed(std::size_t number, node::NodeOptions options) {
   on_node_options.emit(number, options);
   if (!swarm_.keeps_history) return options;
+  // The log holds pages, so the leader reports which requests an entry commits, with their time and
+  // settings. The tables and the responses must match these requests, and foreign_keys must be the
+  // cluster's. The time must be that of a leader's clock between the request and its response; this
+  // is checked for committed Hrana transactions and for generated SQL, whose time may be earlier if
+  // it has an idempotency key.
   static_assert(excluded("the requests of a log entry"));
   options.streams.observer = [this, number, next = std::move(options.streams.observer)](
                                  raft::Position at,

@@ -65,6 +65,7 @@ void run_drills(World& world) {
   for (const Feature& feature : all_features())
     for (const DrillRow& drill : feature.drills) {
       if (!swarm.drills.contains(drill.name) || world.violations().any()) continue;
+      // With fewer than three voters, no quorum would be left to repair from.
       if (swarm.nodes < drill.voters_min &&
           excluded("corruption or removal with fewer than three voters"))
         continue;

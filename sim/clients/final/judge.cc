@@ -39,6 +39,7 @@ void judge_linear(World& world, const check::History& history) {
     world.violations().judged("not linearizable", result->operations);
   world.trace().add("linear", static_cast<std::uint64_t>(result->verdict), result->operations);
   if (result->verdict == check::Verdict::valid) return;
+  // A search that reaches its limit gives no verdict.
   if (result->verdict == check::Verdict::unknown && excluded("histories too large to check"))
     return;
   world.violations().report(world.now(), "not linearizable",

@@ -159,6 +159,9 @@ struct SimArchive::Bucket {
 
   // Precondition: the archive has all that the leader has applied.
   void restore_new_cluster(std::size_t leader) {
+    // Once an object is deleted or corrupted, a history may have gaps, and a leader may begin a
+    // base or a history at any time. A restore must give the right state, and succeed if the intact
+    // objects suffice. Inspection is checked only on unbroken histories.
     if (!world.swarm().archives || (is_damaged && excluded("damaged archives")) ||
         !rng.chance(1, 2))
       return;

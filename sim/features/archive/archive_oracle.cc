@@ -37,6 +37,8 @@ void ArchiveOracle::deleted(const node::ObjectName& name) {
 }
 
 void ArchiveOracle::after_step(const node::Node& node) {
+  // A restored archive must have the hash that a replica reported. The oracle computes the first
+  // from the restored pages, and checks samples of the second against the replica's pages.
   static_assert(excluded("the hashes of replicas"));
   const wire::HashPoint point = node.newest_hash();
   if (point.index == LogIndex{} || !node.core().term_at(point.index)) return;
@@ -46,6 +48,7 @@ void ArchiveOracle::after_step(const node::Node& node) {
 void ArchiveOracle::check(TimePoint now) {
   auto histories = node::read_catalog(list(""));
   std::erase_if(histories, [this](const node::ArchiveHistory& history) {
+    // A history that retention deletes may have gaps, because a deposed leader may still add to it.
     return history.bases.empty() ||
            (retired_.contains(history.name) && excluded("histories that retention deletes")) ||
            (is_damaged_ && history.ranges().empty()) ||

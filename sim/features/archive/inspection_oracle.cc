@@ -74,6 +74,7 @@ class Inspection {
     const LogIndex last = std::min(range.last, LogIndex{first.value + kInspectedIndexes});
     for (LogIndex index = first; index <= last; index = index.next()) {
       if (const Status read = read_state(index); !read) return read.error().text;
+      // Comparing the events of a larger database would be too slow.
       if (scratch_.bytes.size() > kInspectedBytesMax && excluded("inspection of large archives"))
         return "";
     }

@@ -213,6 +213,8 @@ const RestoreOracle::Commit* RestoreOracle::find_commit(const Content& content,
 
 std::string RestoreOracle::check_time(const Content& content, WallTime time,
                                       const restore::RestoredDatabase& restored) const {
+  // A restore by time may name a range of indexes. The range must contain the right index, and the
+  // archived times must justify both of its ends. The ageing mode checks only the first.
   static_assert(excluded("doubtful restore times"));
   const restore::TimeDoubt range =
       restored.doubt.value_or(restore::TimeDoubt{restored.index, restored.index});

@@ -73,7 +73,9 @@ void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
                                      machine.name(), status.archived.value, cluster.stored.value));
   }
   if (std::exchange(writer.first_index, first) == first || !cluster.first_upload) return;
+  // A node that has lacked room may compact entries that the archive lacks.
   if (!writer.has_had_room && excluded("archive gaps on a full disk")) return;
+  // A leader need not know of an object for its first 5 s.
   if (now < *cluster.first_upload + kListedWithin && excluded("objects that a listing may lack"))
     return;
   violations_.judged("archive loses part of its window");
@@ -160,6 +162,8 @@ void ArchiveWriterOracle::check_order(TimePoint now, const Cluster& cluster,
 
 void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, const Machine& machine,
                                       const node::ObjectName& name, const std::string& bytes) {
+  // After a jump of the node's wall clock, the times that it archives cannot be predicted. Restores
+  // by time are still checked.
   if (watch_clock(machine).has_wall_jumped && excluded("archive times after a clock jump")) return;
   const node::ArchivedLog log =
       decode_archived_log(name, node::decode_object(to_string(name), bytes).value()).value();

@@ -100,6 +100,7 @@ void BackupBucket::judge(const std::string& key, const SimStore::Object* next) {
   const api::BackupLabel label =
       next != nullptr ? api::decode_label(next->label) : api::BackupLabel{};
   // A cluster may replace its own backup, but a deposed leader not that of its successor.
+  // Only its label says which cluster wrote a backup, and in which term.
   if (next != nullptr && label.cluster == owner && label.term >= replaced.term &&
       excluded("the owner of a backup"))
     return;
@@ -109,6 +110,8 @@ void BackupBucket::judge(const std::string& key, const SimStore::Object* next) {
   const std::size_t bytes = std::max(old.bytes.size(), next != nullptr ? next->bytes.size() : 0);
   const Duration upload_time = kLatenciesInUpload * options.latency_max +
                                microseconds(4 * bytes * 1'000'000 / options.bytes_per_second);
+  // A cluster may replace another's backup without a copy if it may not read it, or if that backup
+  // arrived during its own upload.
   if ((!options.may_read || queue_.now() - old.created <= upload_time) &&
       excluded("foreign backups that cannot be kept"))
     return;

@@ -49,6 +49,8 @@ class StagingDrill {
     if (!check_verification(cluster_id(*copy))) return;
     production.stop();
     const auto recovered = site_.try_recovery(restore_only());
+    // -auto-restore may refuse to choose if a staging copy wrote last, but must never take the
+    // wrong data.
     if (!site_.expect(kWrongCluster,
                       recovered ? recovered == expected : excluded("refused recoveries"),
                       fmt::format("the recovery of an idle production with {} gave {}", *expected,

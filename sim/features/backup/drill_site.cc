@@ -221,6 +221,8 @@ bool DrillSite::wait_for_backup(const SideCluster& cluster, const std::string& k
 }
 
 bool DrillSite::wait_for_archive(const SideCluster& cluster) {
+  // A drill waits until the leader reports that all is archived. The restores that follow check
+  // that.
   static_assert(excluded("the status of a drill's archive"));
   std::string error;
   const bool has_caught_up = wait([&] {

@@ -125,6 +125,7 @@ void RecoveryDrill::check_restarts() {
     expect("commit not backed up in time", bucket_.has_mark(mark),
            fmt::format("'{}' is in no backup 2 s after the cluster restarted", mark));
   }
+  // The number of VACUUM runs is each process's own report.
   static_assert(excluded("the count of maintenance runs"));
   expect("maintenance did not run", cluster_->vacuums() > vacuums,
          "a cluster that restarts more often than the interval ran no VACUUM in three intervals");

@@ -24,6 +24,7 @@ namespace json = boost::json;
 constexpr std::string_view kReplacementCharacter = "\xef\xbf\xbd";
 
 bool is_replaced_text(const json::value& value) {
+  // The feed replaces invalid UTF-8 with U+FFFD, so such a value does not identify a row.
   return value.is_string() &&
          std::string_view(value.get_string().data(), value.get_string().size())
              .contains(kReplacementCharacter) &&

@@ -85,6 +85,8 @@ class DamageDrill {
         if (world_.machine(i).peers_file()) return false;
       return true;
     });
+    // A node that has renamed peers.json, but not yet synced its vote file, would take a second
+    // such file for the first recovery.
     if (excluded("a second forced recovery before the end of the first is durable"))
       world_.run_for(seconds(1));
   }

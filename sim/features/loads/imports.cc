@@ -86,6 +86,7 @@ LoadOutcome outcome_of_load(const Exchange& exchange, bool is_boot) {
   if (response.status == 200 && answer.outcome == check::Outcome::ok &&
       !response.body.contains("\"error\""))
     return LoadOutcome::loaded;
+  // A load may fail on a full disk or at -write-timeout. It must then change nothing.
   for (const char* const limit : {"disk is full", "execute timeout", "(-write-timeout)"})
     if (response.body.contains(limit) && !response.body.contains("may or may not") &&
         excluded("loads that hit a resource limit"))

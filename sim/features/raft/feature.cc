@@ -48,6 +48,7 @@ Feature raft_feature() {
   Feature feature{.name = "raft"};
   feature.draw = [](const Rng& rng, Swarm& swarm) {
     const bool jumps = rng.derive("terms").chance(1, 4);
+    // Three runs in four keep terms close, so that elections collide.
     if (jumps || !excluded("randomized first terms in every run"))
       swarm.node.raft.first_term_jump_max = 1U << 16U;
   };

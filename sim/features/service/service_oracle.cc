@@ -85,6 +85,11 @@ void ServiceOracle::finish(std::uint64_t id, const Exchange& exchange) {
                         (call.failover && call.probe.has_large_result) ||
                         (call.probe.locked_keys &&
                          has_lost_keys_for_a_cause(world_, *call.probe.locked_keys, response.body));
+  // A healthy node may fail a request after a long time without a leader, or if its result is
+  // large. A locking transaction that has generated keys may conflict if its client stalled in a
+  // rolling restart, if an insert before it was lost, or if it had skipped reserved keys. In
+  // concurrent mode, so may any transaction with keys if the leader changed twice between two of
+  // its responses.
   const bool is_judged =
       call.probe.is_judged && !(may_fail && excluded("documented failures in a failover"));
   if (call.probe.is_judged) {

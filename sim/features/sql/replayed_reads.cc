@@ -72,8 +72,10 @@ bool ReplayedReads::is_right(Read& read, PlainSqlite& plain) {
                            std::ranges::any_of(std::span(asked).first(read.right + 1), is_long);
       read.objection =
           fmt::format("{:.300}: timed out although it is a short query", statement.sql);
+      // Large reads and reads with db_timeout may time out.
       return may_end && excluded("reads that hit a resource limit");
     }
+    // Only single SELECTs that depend on no randomness, time or planner statistics are compared.
     if (!follows_from_rows(statement.sql) && excluded("nondeterministic reads")) continue;
     const std::string right = as_said(plain.read(statement), read.render);
     if (said == right) continue;

@@ -285,6 +285,8 @@ class UnitOracle {
         ++on_snapshot;
       if (step.seen->code == "SQLITE_CONSTRAINT") confirmed = i + 1;
     }
+    // The results of a transaction that does not commit may include rows of a write that a leader
+    // proposed and then lost.
     static_assert(excluded("results of write transactions that do not commit"));
     for (const std::size_t count : {on_snapshot, confirmed})
       if (count > 0) judge_steps(unit, count);

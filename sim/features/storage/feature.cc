@@ -19,6 +19,7 @@ namespace {
 void draw_ballast(Rng rng, Swarm& swarm) {
   if (!rng.chance(1, 80) || swarm.draws(Act::any)) return;
   swarm.ballast_bytes = 4'300'000;
+  // Preemption, restores and copies of disks would make a seed with such a row too slow.
   if (!excluded("large databases with per-page faults")) return;
   swarm.safety = std::min<Duration>(swarm.safety, seconds(15));
   swarm.loads = swarm.reopens = swarm.tries_power_losses = false;

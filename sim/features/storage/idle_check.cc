@@ -80,6 +80,8 @@ std::string left_on_disk(Machine& machine, LogIndex first_index) {
 std::string left_without_snapshot(World& world, Machine& machine) {
   const node::NodeOptions& limits = world.node_limits();
   const node::Node& node = machine.node();
+  // The idle check reads open streams, listed requests, temporary bytes and the WAL's length from
+  // the node's status. It counts files and reserved memory itself.
   static_assert(excluded("a node's account of its resources"));
   const node::NodeStatus status = node.status();
   if (const std::uint64_t bytes = machine.scarcity().used_bytes(); bytes > 0)

@@ -23,6 +23,8 @@ constexpr auto kSamplesAfterSilence = 2 * seconds(302) / kLogSampleInterval;
 
 void LogOracle::transfers_snapshot(std::size_t machine) {
   Seen& seen = seen_[machine];
+  // A node that was asked for a snapshot may keep its log until every member has caught up, or for
+  // five minutes after the last request.
   static_assert(excluded("logs retained for a snapshot transfer"));
   if (!seen.retained) seen.retained = seen.durable;
   seen.silent_samples = seen.caught_up_samples = 0;

@@ -131,6 +131,7 @@ void PowerOracle::judge(Trial& trial) {
   const Status started = twin.start();
   violations_.judged("node cannot start after power loss");
   if (!twin.running()) {
+    // A failed sync may have dropped writes, so after a power loss the copy may need a repair.
     if (!trial.may_repair || !excluded("repairs after a failed sync"))
       report("node cannot start after power loss",
              started ? twin.why_repairing() : started.error().text);

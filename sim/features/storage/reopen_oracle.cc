@@ -104,6 +104,7 @@ void ReopenOracle::compare(TimePoint now, Machine& machine, const node::NodeOpti
   for (LogIndex at = database.status().applied.next(); at <= point.index; at = at.next()) {
     const auto term = machine.node().core().term_at(at);
     const raft::Entry* entry = term ? wire_.entry(at, *term) : nullptr;
+    // The node may have compacted the entry, or the oracle may never have seen it.
     if (entry == nullptr && excluded("copies that cannot reach a node's index")) return;
     entries.push_back(*entry);
   }

@@ -38,11 +38,14 @@ node::NodeOptions StorageWatch::options_for_copy(std::size_t machine) const {
 }
 
 bool StorageWatch::may_copy_disk(std::size_t machine) const {
+  // A copy of a disk need not open while the disk holds injected damage, or until its node has
+  // caught up after a rollback.
   return !world_.damage(machine).any_file || !excluded("copies of corrupt files");
 }
 
 void StorageWatch::opened(Machine& machine) {
   const World::Damage damage = world_.damage(machine.number());
+  // A power loss undoes a repair that was interrupted before its sync, and the node repairs again.
   if (!world_.is_of_this_cluster(machine) ||
       (damage.repair_was_cut && excluded("repairs interrupted before their sync")))
     return;

@@ -45,6 +45,8 @@ void ClusterWatch::after_leader_step(const Machine& machine) {
   const auto settings = node::settings_of(core.membership());
   const bool is_concurrent = settings && settings->concurrent_transactions;
   ++(is_concurrent ? counts_.concurrent_steps : counts_.locking_steps);
+  // Only the leader's own list says whether a transaction was suspended, and how long the writer's
+  // holder was idle.
   static_assert(excluded("the leader's list of transactions"));
   // Node::streams() is not const, but status() changes nothing.
   const node::StreamsStatus status = const_cast<node::Node&>(machine.node()).streams().status();

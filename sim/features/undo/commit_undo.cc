@@ -216,6 +216,8 @@ class UndoDrill {
       Contents all = file.contents(Fidelity::dump,
                                    {prefix_ + "customers", prefix_ + "orders", prefix_ + "audit",
                                     prefix_ + "products", prefix_ + "sales", prefix_ + "found"});
+      // The undo of a commit does not take the counter back. rewind() checks that no number is used
+      // twice.
       static_assert(excluded("AUTOINCREMENT counters after the undo of a commit"));
       all.erase("AUTOINCREMENT counter of " + prefix_ + "customers");
       return all;

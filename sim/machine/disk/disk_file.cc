@@ -246,6 +246,7 @@ void FileImage::replay_torn(const Operation& operation, std::uint64_t sector, Rn
       } else if (at >= size_before ? luck == 8 : luck < 11 && garbling.is_on) {
         // The size is there, the data is not: some file systems show what the block held before. Or
         // the power went in the middle of a sector.
+        // Only the written range gets garbage, as SQLite's "powersafe overwrite" assumes.
         if (at < size_before && excluded("garbage outside the written range")) ++garbling.sectors;
         std::string garbage(next - at, '\0');
         for (char& c : garbage) c = static_cast<char>(rng.next());

@@ -29,6 +29,8 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   const auto led_by = asked ? asked : leader();
   if (!led_by || !machines_[*led_by]->running()) return;
   const Machine& target = *machines_[number];
+  // A node that is removed during its forced recovery would wait until an operator deleted its
+  // peers.json.
   if (is_recovering(number) && excluded("membership changes of a recovering node")) return;
   const raft::Core& core = machines_[*led_by]->node().core();
   const raft::Member* now = core.membership().find(NodeId{target.name()});
@@ -107,6 +109,7 @@ void World::restart_removed() {
         was_removed(*this, *machines_[i]) && excluded("nodes that cannot repair themselves"))
       lose_disk(i, milliseconds(1), true);
     const bool removed = machines_[i]->running() && machines_[i]->node().status().removed;
+    // A removed node joins again only when it is restarted.
     if (!removed || !excluded("removed nodes left running")) continue;
     lives_[i].told_to_join = true;
     crash(i, {}, milliseconds(1));

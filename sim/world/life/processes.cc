@@ -119,6 +119,8 @@ void World::check_opening(Machine& machine, const Status& started) {
     return;
   }
   trace_.emit(EventKind::node, "start_failed", number, {{"text", started.error().text}});
+  // A log that has lost its end may have held acknowledged entries, so the operator replaces the
+  // node.
   if (std::exchange(life.lost_log_end, false) && excluded("nodes that cannot repair themselves"))
     return lose_disk(number, milliseconds(100), true);
   if (life.rotten && clear_unreadable_log_end(machine, started.error()))
@@ -185,8 +187,10 @@ void World::process_ended(Machine& machine, std::optional<node::End> end) {
 void World::check_node_end(const Machine& machine, const node::End& end) {
   const Life& life = lives_[machine.number()];
   const bool is_damaged = end.error.code == Errc::corrupt || end.kind == node::End::Kind::repair;
+  // A failed write, failed sync or corrupt database may stop a node.
   const bool explained = (life.may_stop || (life.may_find_damage() && is_damaged)) &&
                          excluded("nodes stopped by a fault");
+  // An empty node that meets its ID in another cluster exits, and is started again.
   const bool misled = neighbours_ && !life.holds_members &&
                       end.error.text.contains("is in use by a node at") &&
                       excluded("empty nodes that meet their ID in another cluster");

@@ -253,6 +253,10 @@ class ProgramOracle {
         draw.value, history_.commits[overtaker].index.value);
     violations_.judged(kPromiseRule);
     if (run.is_locking) return report(commit, what + ", although the transaction is locking");
+    // The changes of a concurrent transaction whose key was overtaken are not compared with those
+    // that it had made when it drew the key, because it may then have seen a commit that was lost.
+    // Its results and rows must still be those of its program alone. Times are compared only under
+    // one leader.
     if (!has_one_leader(commit) && excluded("final changes across a change of leader")) return;
     std::size_t newest = 0;
     while (newest < overtaker && run_at(newest).commit_sent <= run.seen.at(draw.statement).received)

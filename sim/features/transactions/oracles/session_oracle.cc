@@ -393,6 +393,7 @@ class SessionOracle {
     if (!matching) return;
     const Conflict conflict =
         find_conflict(states_, replay_of(stream).session(), transaction, *matching, newest);
+    // Plain SQLite cannot repeat a transaction that depends on unseen or reserved rowids.
     if (conflict == Conflict::unknown && excluded("conflicts with hidden causes")) return;
     violations_.judged(kConflictRule);
     if (conflict != Conflict::needless) return;

@@ -53,6 +53,11 @@ std::string StreamReplay::compare(const Event& event, Outcome expected) const {
     const bool is_unpredictable =
         statement.role == Role::read &&
         (statement.uses_clock_or_random() || (statement.reads_counters() && !knows_counters_));
+    // Reads of the time or of random numbers are compared only by their number of rows. So are such
+    // writes in a transaction that does not commit. That transaction is compared only until a
+    // statement depends on a rowid that its client has not seen, and changes() is not compared
+    // after it. A statement whose result exceeds the response limit is only checked to have
+    // succeeded.
     if (is_unpredictable && seen.rows.size() == expected.rows.size() &&
         excluded("unseen values in transactions"))
       seen.rows = expected.rows;
