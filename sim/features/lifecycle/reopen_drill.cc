@@ -160,11 +160,15 @@ class ReopenDrill {
   bool write_beyond(LogIndex index, std::size_t absent) {
     const auto is_led = [&] { return world_.leader().value_or(absent) != absent; };
     for (int attempt = 0; attempt < 60; ++attempt) {
-      if (!world_.run_until(is_led, seconds(10)) || world_.violations().any()) return false;
+      if (!await(is_led)) return false;
       const std::size_t leader = *world_.leader();
       if (world_.machine(leader).node().core().commit() > index) return true;
       world_.ask(leader, reopen_drill_write());
     }
+    world_.violations().report(
+        world_.now(), "no progress",
+        fmt::format("60 writes committed nothing after index {} in the reopen drill: {}",
+                    index.value, world_.progress_text()));
     return false;
   }
 
