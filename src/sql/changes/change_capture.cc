@@ -292,10 +292,13 @@ void ChangeCapture::on_row(void* self, sqlite3* db, int op, const char* database
 void ChangeCapture::capture_row(const RowChange& change, bool is_blob_write) {
   // An extension's function may run several transactions within one SELECT.
   if (std::exchange(has_committed_, false)) buffer_.commit();
+  // A timeout must not end the lookup, because the client's statement could still commit.
+  const StepBudget budget = connection_.budget();
+  connection_.budget().arm(false);
   const Result<const Table*> table = table_named(change.table);
+  connection_.budget() = budget;
   if (!table) {
-    // The client's own timeout may interrupt the lookup. Any other failure undoes the batch.
-    if (table.error().code != Errc::cancelled) failure_ = std::unexpected(table.error());
+    failure_ = std::unexpected(table.error());
     return add_failed_row(change, kRowUnreadable);
   }
   if (!(*table)->is_captured) return;

@@ -86,6 +86,15 @@ TEST_F(ChangeCaptureTest, a_blob_write_is_one_update_without_values) {
   EXPECT_EQ(events_of({"SELECT poke(1)"}), "D chunks; D chunks; ");
 }
 
+// The first row of a table makes the capture read its columns, which takes over 200 steps.
+TEST_F(ChangeCaptureTest, a_write_that_ends_within_its_timeout_has_all_its_values) {
+  std::string columns = "first";
+  for (int i = 0; i < 30; ++i) columns += ", c" + std::to_string(i);
+  events_of({"CREATE TABLE wide(" + columns + ")"});
+  EXPECT_EQ(events_of({"INSERT INTO wide(first) VALUES(7)"}, {.timeout = Duration(200)}),
+            "I wide 1=7; ");
+}
+
 TEST_F(ChangeCaptureTest, only_a_modules_own_indexes_are_left_out) {
   EXPECT_EQ(events_of({"CREATE VIRTUAL TABLE Place USING rtree(id, x0, x1)",
                        "CREATE VIRTUAL TABLE my_doc USING FTS5(body)", "CREATE TABLE place_data(x)",
