@@ -76,7 +76,9 @@ sql::Cell ClientSql::value() {
 
 StatementList ClientSql::schema(bool foreign_keys) {
   StatementList texts(1);
-  std::string script = "PRAGMA foreign_keys = OFF; BEGIN; DROP TABLE IF EXISTS gen_values; ";
+  std::string script = "PRAGMA foreign_keys = OFF; BEGIN; ";
+  for (const char* table : {"gen_values", "gen_extra", "gen_old"})
+    script += fmt::format("DROP TABLE IF EXISTS {}; ", table);
   for (std::string& sql : tables_.schema()) {
     if (sql.starts_with("DROP TABLE") || sql.starts_with("CREATE TABLE"))
       script += sql + "; ";

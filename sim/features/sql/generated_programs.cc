@@ -23,8 +23,8 @@ class Workload {
       : world_(world),
 
         rng_(world.rng().derive("generated programs")),
-        units_max_(kUnitsPerSchema * one_of<std::size_t>(rng_, {1, 1, 2, 3})),
-        pause_max_(milliseconds(one_of(rng_, {1'200, 4'000}))),
+        units_max_(kUnitsPerSchema * one_of<std::size_t>(rng_, {1, 2, 3, 4})),
+        pause_max_(milliseconds(one_of(rng_, {600, 1'200, 3'000}))),
         sql_(rng_.derive("sql"),
              world.swarm().concurrent_transactions || world.swarm().switches_transaction_mode) {
     for (std::uint64_t i = 0; i < kSenders; ++i)
