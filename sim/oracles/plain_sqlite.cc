@@ -231,6 +231,7 @@ sql::StatementResult PlainSqlite::State::collect(sqlite3_stmt* statement, bool s
   for (; code == SQLITE_ROW && (shows_rows || !reads); code = sqlite3_step(statement))
     for (int i = 0; i < columns; ++i) rows.cells.push_back(plain_cell(statement, i));
   if (code != SQLITE_ROW && code != SQLITE_DONE) return error(sqlite3_errmsg(db));
+  sqlite3_reset(statement);  // The EXPLAIN of a write sets the count of changes only here.
   if (!shows_rows)
     return {.outcome = sql::Counters{sqlite3_last_insert_rowid(db), lockstep_sqlite3_changes(db)}};
   if (columns == 0) return {};

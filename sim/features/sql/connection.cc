@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 #include "sim/clients/requests.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::generated {
 
@@ -66,23 +67,37 @@ void Connection::attempt(unsigned attempts_left) {
   node_ = std::exchange(chosen_, std::nullopt).value_or(draw_node());
   if (std::exchange(avoided_, std::nullopt) == node_) node_ = (node_ + 1) % world_.size();
   world_.clients().send(
-      node_, request_, world_.swarm().client_timeout, [this, attempts_left](Exchange exchange) {
-        // A proxy loses some responses, so that requests with a key are often
-        // repeated.
-        if (loses_response_) change_node();
-        if (std::exchange(loses_response_, false) || rng_.chance(1, attempts_left > 1 ? 4 : 30))
+      node_, request_, world_.swarm().client_timeout,
+      [this, attempts_left, was_damaged = has_damaged_database()](Exchange exchange) {
+        // PRAGMA integrity_check rightly reports a page that a fault has damaged.
+        if (exchange.response.body.contains("*** in database main ***") &&
+            (was_damaged || has_damaged_database()) &&
+            excluded("integrity checks of damaged files"))
           exchange = {};
-        if (attempts_left > 1 &&
-            (exchange.fate != Fate::answered || exchange.response.status >= 500)) {
-          delivery_.is_repeated = true;
-          return attempt(attempts_left - 1);
-        }
-        delivery_.exchange = std::move(exchange);
-        delivery_.newest = committed();
-        delivery_.received = world_.now();
-        if (has_session_reads_) take_position();
-        std::exchange(done_, nullptr)(std::exchange(delivery_, {}));
+        receive(std::move(exchange), attempts_left);
       });
+}
+
+bool Connection::has_damaged_database() const {
+  for (std::size_t i = 0; i < world_.size(); ++i)
+    if (world_.damage(i).database) return true;
+  return false;
+}
+
+void Connection::receive(Exchange exchange, unsigned attempts_left) {
+  if (loses_response_) change_node();
+  // A proxy loses some responses, so that requests with a key are often repeated.
+  if (std::exchange(loses_response_, false) || rng_.chance(1, attempts_left > 1 ? 4 : 30))
+    exchange = {};
+  if (attempts_left > 1 && (exchange.fate != Fate::answered || exchange.response.status >= 500)) {
+    delivery_.is_repeated = true;
+    return attempt(attempts_left - 1);
+  }
+  delivery_.exchange = std::move(exchange);
+  delivery_.newest = committed();
+  delivery_.received = world_.now();
+  if (has_session_reads_) take_position();
+  std::exchange(done_, nullptr)(std::exchange(delivery_, {}));
 }
 
 void Connection::take_position() {

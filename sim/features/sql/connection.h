@@ -41,6 +41,8 @@ class Connection {
   void aim_repeat_at_follower();
   std::size_t draw_node();
   void attempt(unsigned attempts_left);
+  [[nodiscard]] bool has_damaged_database() const;
+  void receive(Exchange exchange, unsigned attempts_left);
   void take_position();
 
   World& world_;

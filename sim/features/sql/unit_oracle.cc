@@ -262,6 +262,10 @@ class UnitOracle {
       const std::size_t first = request.transaction ? 0 : rest.result;
       rest = compare_response(request, unit.response, run_read(file, request, unit.foreign_keys),
                               first);
+      // A node with an empty disk follows its own -fk until it learns the cluster's setting.
+      if (!rest.text.empty() && unit.oldest == LogIndex{} && file == states_.files.front())
+        rest = compare_response(request, unit.response, run_read(file, request, !unit.foreign_keys),
+                                request.transaction ? 0 : rest.result);
       return !request.transaction && rest.result > first ? "" : rest.text;
     };
     do {
