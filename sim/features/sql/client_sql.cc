@@ -258,6 +258,18 @@ hrana::Statement ClientSql::request_write() {
   return draw(Role::write, {"PRAGMA application_id = #", kParentAndChild});
 }
 
+hrana::Statement ClientSql::script() {
+  hrana::Statement all{.role = Role::write};
+  for (std::uint64_t left = rng_.between(2, 6); left > 0;) {
+    const hrana::Statement next = correct_write();
+    if (next.arguments.empty() || !next.arguments.front().name.empty()) continue;
+    all.sql += (all.sql.empty() ? "" : "; ") + next.sql;
+    all.arguments.insert(all.arguments.end(), next.arguments.begin(), next.arguments.end());
+    --left;
+  }
+  return all;
+}
+
 StatementList ClientSql::contents() const {
   StatementList all = {{.sql = RandomSql::dump()},
                        {.sql = kSchemaQuery},

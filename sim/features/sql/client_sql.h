@@ -50,6 +50,8 @@ class ClientSql {
   hrana::Statement large_query();
   // A write that only the endpoints under /db/ can take, or whose order only they report.
   hrana::Statement request_write();
+  // One text of several writes, each of which takes some of its positional arguments.
+  hrana::Statement script();
   // Queries that together show all rows and the schema.
   [[nodiscard]] StatementList contents() const;
   // A query that returns the one row 'ok' if the generated tables and their indexes are intact.

@@ -21,7 +21,6 @@ class Workload {
  public:
   explicit Workload(World& world)
       : world_(world),
-
         rng_(world.rng().derive("generated programs")),
         units_max_(kUnitsPerSchema * one_of<std::size_t>(rng_, {1, 2, 3, 4})),
         pause_max_(milliseconds(one_of(rng_, {600, 1'200, 3'000}))),

@@ -74,6 +74,7 @@ StatementList RequestSender::draw_texts() {
   ClientSql& sql = client_.sql;
   StatementList texts = {rng_.chance(1, 12) ? sql.request_write() : sql.write()};
   for (auto left = rng_.below(4); left > 0; --left) insert_anywhere(texts, {sql.statement()});
+  if (rng_.chance(1, 16)) insert_anywhere(texts, {sql.script()});
   if (rng_.chance(1, 8)) insert_anywhere(texts, {sql.counters()});
   if (rng_.chance(1, 8)) insert_anywhere(texts, sql.setting());
   if (rng_.chance(1, 16)) insert_anywhere(texts, sql.temporary_objects());
@@ -108,7 +109,6 @@ void RequestSender::add_flaw(DbRequest& request) {
   if (request.route == Route::queue) {
     request.key = "queued";
     request.flaw = "a queued write cannot have a key";
-
   } else {
     request.key.clear();
     const char* const pragma = one_of(rng_, {"PRAGMA journal_mode = DELETE",

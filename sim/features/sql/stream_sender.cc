@@ -63,6 +63,22 @@ void add_step(hrana::Operation& operation, hrana::Statement statement, bool is_c
   operation.steps.push_back(std::move(step));
 }
 
+// A stream from a pool has already run a transaction, which must not affect the next program.
+void add_earlier_transaction(hrana::Operation& batch, Rng& rng) {
+  const bool is_read_only = rng.chance(1, 2);
+  if (is_read_only)
+    add_step(batch, {Role::begin_read_only, "BEGIN TRANSACTION READONLY"}, true);
+  else
+    add_step(batch, {Role::begin, "BEGIN"}, true);
+  add_step(batch, {.sql = "SELECT count(*) FROM gen_0"}, true);
+  if (!is_read_only && rng.chance(1, 2))
+    add_step(batch, {Role::setting, "PRAGMA defer_foreign_keys = ON"}, true);
+  if (rng.chance(1, 3)) add_step(batch, {Role::savepoint, "SAVEPOINT s"}, true);
+  add_step(batch,
+           one_of<hrana::Statement>(rng, {{Role::commit, "COMMIT"}, {Role::rollback, "ROLLBACK"}}),
+           true);
+}
+
 // A condition on the steps before `step`, of which there is at least one.
 hrana::Condition draw_condition(Rng& rng, std::size_t step, unsigned depth) {
   using Type = hrana::Condition::Kind;
@@ -157,10 +173,15 @@ void StreamSender::open(const std::function<void()>& then) {
     setup_.push_back(client_.sql.temporary_objects().front());
     queries_.push_back({.sql = "SELECT * FROM gen_temp"});
   }
-  if (setup_.empty()) return then();
   hrana::Operation batch{.kind = Kind::batch};
   for (const hrana::Statement& each : setup_) add_step(batch, each, false);
-  call({.operations = {batch}}, [this, then](const Delivery&, const auto& reply) {
+  if (rng_.chance(1, 6)) add_earlier_transaction(batch, rng_);
+  if (batch.steps.empty()) return then();
+  hrana::Call request{.operations = {std::move(batch)}};
+  // Stored SQL makes the node keep the stream, instead of rebuilding it from its baton.
+  if (rng_.chance(1, 3))
+    request.operations.push_back({.kind = Kind::store_sql, .sql_id = 1'000, .sql = "SELECT 1"});
+  call(std::move(request), [this, then](const Delivery&, const auto& reply) {
     if (reply && !baton_.empty() && reply->first_error() == nullptr) return then();
     close();
   });

@@ -287,7 +287,9 @@ class UnitOracle {
           (role == hrana::Role::read || role == hrana::Role::begin ||
            role == hrana::Role::begin_read_only))
         ++on_snapshot;
-      if (step.seen->code == "SQLITE_CONSTRAINT") confirmed = i + 1;
+      // No lost commit can explain a refusal to write.
+      if (step.seen->code == "SQLITE_CONSTRAINT" || step.seen->code == "SQLITE_READONLY")
+        confirmed = i + 1;
     }
     // The results of a transaction that does not commit may include rows of a write that a leader
     // proposed and then lost.
