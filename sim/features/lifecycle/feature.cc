@@ -36,6 +36,13 @@ void vary_removals(Rng& rng, Swarm& swarm) {
   swarm.life.reap.read_replicas = milliseconds(one_of(rng, {0, 1'500, 6'000}));
 }
 
+// A reap timeout can end between two of the leader's checks, which are a second apart.
+void vary_reaping(Rng& rng, Swarm& swarm) {
+  vary_removals(rng, swarm);
+  if (swarm.life.reap.voters > Duration::zero() && rng.chance(1, 2))
+    swarm.life.reap.voters = milliseconds(900);
+}
+
 void vary_restarts(Rng& rng, Swarm& swarm) {
   vary_removals(rng, swarm);
   swarm.archives = rng.chance(2, 3);
@@ -106,7 +113,7 @@ Feature lifecycle_feature() {
   feature.drills = {
       {"stop_drill", 35, 1, vary_restarts, run_stop_drill},
       {"drain_drill", 30, 1, vary_stops, run_drain_drill},
-      {"removal_drill", 30, 3, vary_removals, run_removal_drill},
+      {"removal_drill", 30, 3, vary_reaping, run_removal_drill},
       {"stall_drill", 20, 3, nullptr, run_stall_drill},
       {"preference_drill", 45, 3, nullptr, run_preference_drill},
       {"damage_drill", 35, 3, vary_sizes, run_damage_scenes},
