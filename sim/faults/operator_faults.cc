@@ -87,7 +87,7 @@ FaultTable operator_faults() {
       {Fault::recover, "forced_recovery", 1, Sign::recovered, [](Nemesis& n) { n.recover(); }},
       {Fault::replace_binary, "swap_binary", 6, Sign::downgraded,
        [](Nemesis& n) { n.inject({.verb = Verb::swap_binary}); }},
-      {Fault::raise_version, "raise_version", 3, Sign::version_raised,
+      {Fault::raise_version, "raise_version", 15, Sign::version_raised,
        [](Nemesis& n) {
          n.inject(
              PlanStep{.verb = Verb::raise_version}.set(Param::length, n.until() - n.world().now()));

@@ -14,6 +14,8 @@ namespace lockstep::sim {
 namespace {
 
 constexpr Duration kCorrectionMax = seconds(3);
+// This is longer than a leader waits for the versions of the members.
+constexpr Duration kOverlookedFor = milliseconds(1'500);
 // A downgrade within this time of a request to raise the version races with the raise.
 constexpr Duration kRaceWindow = milliseconds(10);
 
@@ -91,7 +93,18 @@ void Upgrades::upgrade_next(TimePoint until) {
     if (rng_.chance(1, 3)) world_.queue().after(draw_delay(kRaceWindow), [this] { swap_binary(); });
     return;
   }
-  restart_on(static_cast<std::size_t>(outdated - binaries_.begin()), kThisRelease);
+  const auto machine = static_cast<std::size_t>(outdated - binaries_.begin());
+  // The operator overlooks the last old node, because it is down.
+  if (std::ranges::count(binaries_, earlier_) == 1 && rng_.chance(1, 2)) {
+    const Duration election = 3 * world_.swarm().node.raft.election_timeout;
+    world_.crash(machine, {}, election + kOverlookedFor);
+    world_.queue().after(election, [this, until] {
+      if (world_.now() < until) raise_at_leader();
+    });
+    world_.queue().after(election + kOverlookedFor, [this, until] { upgrade_next(until); });
+    return;
+  }
+  restart_on(machine, kThisRelease);
   // An impatient operator does not wait for the last node to come back.
   if (std::ranges::count(binaries_, earlier_) == 0 && rng_.chance(1, 3)) raise_at_leader();
   const Swarm& swarm = world_.swarm();
