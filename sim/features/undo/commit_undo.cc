@@ -338,6 +338,9 @@ class UndoDrill {
     for (unsigned attempt = 0; attempt < kDrillAttempts; ++attempt) {
       std::size_t machine = rng_.below(world_.size());
       while (world_.is_lost(machine)) machine = (machine + 1) % world_.size();
+      // With a tiny `seen_request_ids`, the leader drops reordered chunks of every forwarded
+      // upload.
+      if (attempt >= kDrillAttempts / 2) machine = world_.leader().value_or(machine);
       const std::uint64_t starts = world_.machine(machine).starts();
       const auto arrived = std::make_shared<std::vector<std::pair<std::size_t, Exchange>>>();
       std::size_t sent = 0;
