@@ -48,7 +48,8 @@ std::string statements_of(const Unit& unit) {
   for (const hrana::Statement& each : unit.request ? unit.request->texts : unit.setup)
     text += each.text() + "; ";
   for (const UnitStep& step : unit.steps) text += step.statement.text() + "; ";
-  return text;
+  const std::string shown = fmt::format("{:.900}", text);
+  return shown == text ? text : shown + "...";
 }
 
 // A stream with TEMP objects runs all statements of a transaction on the writer.
@@ -83,7 +84,7 @@ class UnitOracle {
     if (holds) return;
     world_.violations().report(
         world_.now(), rule,
-        fmt::format("generated unit {}, with foreign_keys = {}: {}\nIts statements: {:.900}",
+        fmt::format("generated unit {}, with foreign_keys = {}: {}\nIts statements: {}",
                     unit.number, unit.foreign_keys, otherwise, statements_of(unit)));
   }
 
