@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "sim/apptest/app/advice.h"
@@ -121,6 +122,48 @@ TEST(Race, is_with_the_read_whose_rows_changed) {
   EXPECT_EQ(history.race(2).value().first->id, 1U);
 }
 
+TEST(Race, includes_a_write_that_waited_for_the_other_commit) {
+  History history;
+  history.add(1, "SELECT n FROM t");
+  history.add(2, "BEGIN; UPDATE t SET n = 1");
+  history.add(1, "BEGIN; UPDATE t SET n = 7");
+  for (int i = 0; i < 6; ++i) history.add(2, "INSERT INTO u VALUES (1)");
+  RequestRecord& other = history.add(2, "COMMIT");
+  history.add(1, "COMMIT");
+  const Race race = history.race().value();
+  EXPECT_EQ(race_requests(race), (std::set<std::uint64_t>{1, 3, 10}));
+  const auto lines = race_lines(history.journal, race);
+  EXPECT_TRUE(lines.at(4).contains("SET n = 7"));
+  EXPECT_TRUE(lines.back().contains("committed at index 10"));
+  other.committed_at = 12;
+  EXPECT_FALSE(history.race());
+}
+
+TEST(Race, names_a_conditional_write_whose_count_was_ignored) {
+  History history;
+  history.add(1, "SELECT n FROM t");
+  history.add(2, "UPDATE t SET n = 1");
+  RequestRecord& missed = history.add(1, "BEGIN; UPDATE t SET n = 1 WHERE n = 0");
+  missed.changes_rows = false;
+  missed.changes_no_row = true;
+  EXPECT_FALSE(history.race());
+  history.add(1, "INSERT INTO u VALUES (1)");
+  const Race race = history.race().value();
+  EXPECT_EQ(race.missed, &missed);
+  EXPECT_TRUE(race_advice(race).contains("roll back and read again if the count is 0"));
+}
+
+TEST(Unretried, is_not_hidden_by_another_worker_if_requests_are_ordered) {
+  History history;
+  history.add(1, "BEGIN; UPDATE t SET n = 1");
+  history.add_failure(1, "COMMIT");
+  RequestRecord& other = history.add(2, "BEGIN; UPDATE t SET n = 2");
+  history.add(2, "COMMIT");
+  EXPECT_EQ(find_unretried(history.journal).value().similar, &other);
+  other.turn = 0;
+  EXPECT_FALSE(find_unretried(history.journal));
+}
+
 TEST(Unretried, is_a_lost_transaction_until_one_like_it_commits) {
   History history;
   history.add(1, "BEGIN; UPDATE t SET n = 1");
@@ -193,6 +236,26 @@ TEST(JournalOfHrana, shows_the_statement_after_begin_without_its_column_list) {
       "SELECT \"shop_item\".\"id\", \"shop_item\".\"name\", \"shop_item\".\"price\", \"shop_item\".\"description\" FROM \"shop_item\" ORDER BY \"shop_item\".\"id\" LIMIT 5 OFFSET 10"}}]})";
   EXPECT_EQ(describe_request(request).sql,
             "SELECT ... FROM shop_item ORDER BY id LIMIT 5 OFFSET 10");
+}
+
+TEST(JournalOfHrana, decodes_white_space_in_either_escape) {
+  History history;
+  const RequestRecord& request = history.add(1, R"(SELECT\t'\\t'\u000aFROM\u0009t)");
+  EXPECT_EQ(request.sql, R"(SELECT '\t' FROM t)");
+  EXPECT_EQ(request.access.reads, TableNames{"t"});
+}
+
+TEST(Advice, shows_the_values_that_differed_after_a_conflict) {
+  History history;
+  history.add(1, "BEGIN; SELECT n FROM t");
+  history.add(1, "INSERT INTO u VALUES (3)").is_conflict = true;
+  history.add(1, "ROLLBACK");
+  history.add(1, "BEGIN; SELECT n FROM t");
+  history.add(1, "INSERT INTO u VALUES (4)");
+  Advice advice;
+  add_possible_causes(history.journal, advice);
+  EXPECT_TRUE(advice.sentences.at(1).contains("VALUES (3), but"));
+  EXPECT_TRUE(advice.sentences.at(1).contains("VALUES (4)"));
 }
 
 TEST(Advice, killed_application_is_told_to_use_a_transaction_only_if_it_has_none) {

@@ -264,9 +264,22 @@ void advise_on_failed_commit(const RequestRecord& request, Advice& advice) {
                   request_name(request)));
 }
 
+void advise_on_difference(const Repeated& work, Advice& advice) {
+  if (work.before == nullptr) return;
+  advice.sentences.push_back(check::printable(fmt::format(
+      "The two transactions differed: {} had {}, but {} had {}. {}If the first attempt changed an "
+      "object that the retry used, load or create that object inside the retried function.",
+      request_name(*work.before), request_sql(*work.before), request_name(*work.after),
+      request_sql(*work.after),
+      work.failed->was_aborted()
+          ? ""
+          : "That is correct for a value computed from rows that changed in between. ")));
+  advice.requests.insert({work.before->id, work.after->id});
+}
+
 // The requests cannot tell a retry from new work that begins with the same statement.
 bool advise_on_abort(const Journal& journal, Advice& advice) {
-  const std::optional<Aborted> aborted = find_aborted(journal);
+  const std::optional<Repeated> aborted = find_aborted(journal);
   if (!aborted) return false;
   advice.sentences.push_back(check::printable(fmt::format(
       "A transaction began with {} in {}, and {} in {}. If {} began its retry, the application's "
@@ -275,14 +288,7 @@ bool advise_on_abort(const Journal& journal, Advice& advice) {
       aborted->first->sql, request_name(*aborted->first), how_it_failed(*aborted->failed),
       request_name(*aborted->failed), request_name(*aborted->again))));
   advice.requests.insert({aborted->first->id, aborted->failed->id, aborted->again->id});
-  if (aborted->before != nullptr) {
-    advice.sentences.push_back(check::printable(fmt::format(
-        "The two transactions differed: {} had {}, but {} had {}. If the first attempt changed an "
-        "object that the retry used, load or create that object inside the retried function.",
-        request_name(*aborted->before), request_sql(*aborted->before),
-        request_name(*aborted->after), request_sql(*aborted->after))));
-    advice.requests.insert({aborted->before->id, aborted->after->id});
-  }
+  advise_on_difference(*aborted, advice);
   advise_on_failed_commit(*aborted->failed, advice);
   return true;
 }
@@ -297,6 +303,10 @@ void advise_on_giving_up(const Journal& journal, Advice& advice) {
                     "{}, and {} in {}.",
                     work->first->sql, request_name(*work->first), how_it_failed(*work->failed),
                     request_name(*work->failed))));
+    if (work->similar != nullptr)
+      advice.sentences.back() += fmt::format(
+          " This assumes that {}, in which client {} sent the same statement, began other work.",
+          request_name(*work->similar), work->similar->client);
     advice.requests.insert({work->first->id, work->failed->id});
     advise_on_failed_commit(*work->failed, advice);
     return;
@@ -315,17 +325,20 @@ void advise_on_giving_up(const Journal& journal, Advice& advice) {
 void advise_on_repetition(const Journal& journal, Advice& advice) {
   const std::vector<Repeated> repeated = find_repeated(journal);
   if (repeated.empty()) return;
-  const Repeated& shown = repeated.front();
+  const auto differing =
+      std::ranges::find_if(repeated, [](const Repeated& each) { return each.before != nullptr; });
+  const Repeated& shown = differing != repeated.end() ? *differing : repeated.front();
   advice.sentences.push_back(check::printable(fmt::format(
       "{} failed and ran again. If the application's code ran again too, so did its effects "
       "outside "
       "the database, such as a payment or an email; move them after the commit, or make them "
       "idempotent. {} began with {} in {}, {} in {}, and began again in {}.",
       repeated.size() == 1 ? "A transaction" : fmt::format("{} transactions", repeated.size()),
-      repeated.size() == 1 ? "It" : "The first", shown.first->sql, request_name(*shown.first),
+      repeated.size() == 1 ? "It" : "One", shown.first->sql, request_name(*shown.first),
       shown.failed->is_conflict ? "conflicted with another" : "was lost",
       request_name(*shown.failed), request_name(*shown.again))));
   advice.requests.insert({shown.first->id, shown.failed->id, shown.again->id});
+  advise_on_difference(shown, advice);
 }
 
 void advise_on_stall(const Journal& journal, Advice& advice) {

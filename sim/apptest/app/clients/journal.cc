@@ -191,17 +191,39 @@ bool has_member(std::string_view json, std::string_view name) {
   return skip_to_member(json, name);
 }
 
+// Decodes the text of a JSON string. unescaped_json() alone leaves white space escaped.
+std::string unescaped_sql(std::string_view json) {
+  constexpr auto kSpaces =
+      std::to_array<std::pair<std::string_view, std::string_view>>({{"\\n", " \n"},
+                                                                    {"\\u000a", " \n"},
+                                                                    {"\\u000A", " \n"},
+                                                                    {"\\r", "  "},
+                                                                    {"\\u000d", "  "},
+                                                                    {"\\u000D", "  "},
+                                                                    {"\\t", "  "},
+                                                                    {"\\u0009", "  "}});
+  std::string sql;
+  while (!json.empty()) {
+    std::string_view text = json.substr(0, json.front() == '\\' ? 2 : json.find('\\'));
+    std::size_t length = text.size();
+    for (const auto& [escape, space] : kSpaces) {
+      if (!json.starts_with(escape)) continue;
+      text = space;
+      length = escape.size();
+    }
+    sql += text;
+    json.remove_prefix(length);
+  }
+  return unescaped_json(sql);
+}
+
 void describe_hrana(std::string_view body, RequestRecord& record) {
   record.baton = baton_in(body);
   if (has_member(body, "sql") || has_member(body, "sql_id")) record.place.emplace();
   record.is_lookup = !record.place && record.baton.empty();
   for (std::size_t i = 0; i < kStatementsScannedMax && skip_to_member(body, "sql"); ++i) {
     if (body.front() != '"') continue;
-    std::string sql(string_after(body, ""));
-    for (std::size_t at = 0; (at = sql.find('\\', at)) < sql.size() - 1 && !sql.empty(); at += 2)
-      if (std::string_view("nrt").contains(sql[at + 1]))
-        sql.replace(at, 2, sql[at + 1] == 'n' ? " \n" : "  ");
-    sql = unescaped_json(sql);
+    const std::string sql = unescaped_sql(string_after(body, ""));
     record.access.add(sql);
     if (!is_preamble(record.sql)) continue;
     record.sql = short_statement(as_application_wrote(sql));

@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <deque>
 #include <map>
+#include <ranges>
+#include <utility>
 
 #include "api/hrana/baton.h"
 #include "sim/check/history/printable.h"
@@ -17,6 +19,8 @@ constexpr std::size_t kRaceColumnWidth = 54;
 constexpr std::size_t kRaceRequestsShown = 6;
 // Of one client. The oldest are dropped.
 constexpr std::size_t kOpenReadsMax = 16;
+// A write is taken to wait for at most this many later requests.
+constexpr std::size_t kWaitedRequestsMax = 200;
 
 // A client's reads that a write may still depend on, once for each table. `other` is the first
 // change by another client after the read.
@@ -50,6 +54,7 @@ void note_write(const RequestRecord& write, OpenReads& reads, std::optional<Race
   for (Race& race : reads) {
     if (race.other == nullptr || may_share_transaction(*race.first, write)) continue;
     race.write = &write;
+    if (writes_its_table(race)) race.missed = nullptr;
     if (!best || writes_its_table(race) || !writes_its_table(*best)) best = race;
   }
   // Later writes are taken to depend on later reads, once this one has used up a read.
@@ -66,6 +71,10 @@ void note_request(const RequestRecord& request, OpenReads& reads, Races& found) 
            (race.other != nullptr || !request.access.writes.empty() ||
             race.first->content == request.content);
   });
+  for (Race& race : reads)
+    if (race.other != nullptr && request.changes_no_row &&
+        request.access.writes.contains(race.table))
+      race.missed = &request;
   if (tries_to_change(request)) note_write(request, reads, found.stale_write);
   if (request.outcome != check::Outcome::ok || !request.access.writes.empty()) return;
   for (const std::string& table : request.access.reads)
@@ -95,6 +104,35 @@ void note_commit(const RequestRecord& change, std::map<ClientId, OpenReads>& cli
     race.is_about_rows = answers[i] == RowsChanged::yes;
     if (overtakes(change, *race.first)) found.late_response = race;
   }
+}
+
+// The position of the last commit below `index` that was sent after the write at `position` and
+// before its client's next request. Returns `position` if there is none.
+std::size_t last_commit_ahead(const Journal& journal, std::size_t position, std::uint64_t index) {
+  const std::size_t end = std::min(journal.size(), position + kWaitedRequestsMax);
+  std::size_t last = position;
+  for (std::size_t i = position + 1; i < end && journal[i].client != journal[position].client; ++i)
+    if (journal[i].committed_at > 0 && journal[i].committed_at < index) last = i;
+  return last;
+}
+
+// The journal is in the order of arrival, but a write waits while another transaction has the
+// writer. This moves each write behind the commits that the log has before its own.
+std::vector<const RequestRecord*> in_order_of_effect(const Journal& journal) {
+  std::map<std::uint64_t, std::uint64_t> indexes;  // By transaction.
+  for (const RequestRecord& request : journal)
+    if (request.transaction != 0 && request.committed_at > 0)
+      indexes[request.transaction] = request.committed_at;
+  std::multimap<std::pair<std::size_t, std::uint64_t>, const RequestRecord*> ordered;
+  for (std::size_t i = 0; i < journal.size(); ++i) {
+    const RequestRecord& request = journal[i];
+    const std::uint64_t index = std::max(request.committed_at, indexes[request.transaction]);
+    const std::size_t position =
+        request.access.writes.empty() ? i : last_commit_ahead(journal, i, index);
+    ordered.emplace(std::pair(position, index), &request);
+  }
+  const auto requests = std::views::values(ordered);
+  return {requests.begin(), requests.end()};
 }
 
 // The newest write whose response was overtaken by a request that used its table.
@@ -159,12 +197,33 @@ std::string late_response_advice(const Race& race) {
       events, race.other->client);
 }
 
+std::string missed_write_advice(const Race& race) {
+  return fmt::format(
+      "Two clients raced; check how many rows the conditional write changed, and {} if the count "
+      "is 0. {}, and the write in {} changed no row, but client {} still wrote in {}.",
+      is_in_transaction(*race.missed) ? "roll back and read again" : "stop or read again",
+      stale_read_text(race), request_name(*race.missed), race.write->client,
+      request_name(*race.write));
+}
+
+// Drops the requests that are farthest from the change first, but none that the advice names.
+void shorten_race(const Race& race, std::deque<const RequestRecord*>& shown) {
+  const std::set<std::uint64_t> named = race_requests(race);
+  for (std::size_t i = shown.size() - 1; i-- > 1 && shown.size() > kRaceRequestsShown;)
+    if (shown[i]->id > race.other->id && !named.contains(shown[i]->id))
+      shown.erase(shown.begin() + static_cast<std::ptrdiff_t>(i));
+  while (shown.size() > kRaceRequestsShown)
+    shown.erase(std::ranges::find_if(
+        shown, [&named](const RequestRecord* each) { return !named.contains(each->id); }));
+}
+
 }  // namespace
 
 Races find_races(const Journal& journal, const RowComparison& compare) {
   std::map<ClientId, OpenReads> clients;
   Races found;
-  for (const RequestRecord& request : journal) {
+  for (const RequestRecord* const each : in_order_of_effect(journal)) {
+    const RequestRecord& request = *each;
     if (request.turn == 0 || request.only_describes || is_routine(request)) continue;
     note_request(request, clients[request.client], found);
     if (request.committed_at > 0) note_commit(request, clients, compare, found);
@@ -175,14 +234,21 @@ Races find_races(const Journal& journal, const RowComparison& compare) {
 
 std::string race_advice(const Race& race) {
   if (race.write == nullptr) return check::printable(late_response_advice(race));
+  if (race.missed != nullptr) return check::printable(missed_write_advice(race));
   return check::printable(fmt::format(
-      "Two clients raced; {}. {}, and client {} then wrote in {} without reading again.",
+      "Two clients raced; {}. {}, and client {} then wrote in {} without reading again.{}",
       stale_write_remedy(race), stale_read_text(race), race.write->client,
-      request_name(*race.write)));
+      request_name(*race.write),
+      race.write->id < race.other->id
+          ? " That write was sent before the change committed, but took effect after it."
+          : ""));
 }
 
 std::set<std::uint64_t> race_requests(const Race& race) {
-  return {race.first->id, race.other->id, (race.write != nullptr ? race.write : race.other)->id};
+  std::set<std::uint64_t> ids;
+  for (const RequestRecord* request : {race.first, race.other, race.missed, race.write})
+    if (request != nullptr) ids.insert(request->id);
+  return ids;
 }
 
 std::vector<std::string> race_lines(const Journal& journal, const Race& race) {
@@ -191,14 +257,12 @@ std::vector<std::string> race_lines(const Journal& journal, const Race& race) {
   for (const RequestRecord& request : journal)
     if (request.turn >= race.first->turn && request.place &&
         (&request == race.other || !is_routine(request)) &&
-        request.turn <= (is_late ? race.first->late_turn : race.write->turn) &&
+        request.turn <=
+            (is_late ? race.first->late_turn : std::max(race.write->turn, race.other->turn)) &&
         (request.client == race.first->client || request.client == race.other->client))
       shown.push_back(&request);
   const std::size_t all = shown.size();
-  // The requests that are farthest from the change go first.
-  for (std::size_t i = shown.size() - 1; i-- > 1 && shown.size() > kRaceRequestsShown;)
-    if (shown[i]->id > race.other->id) shown.erase(shown.begin() + static_cast<std::ptrdiff_t>(i));
-  while (shown.size() > kRaceRequestsShown) shown.erase(shown.begin() + 1);
+  shorten_race(race, shown);
   std::vector<std::string> lines{
       fmt::format("race ({} of {} requests of the two clients):", shown.size(), all),
       fmt::format("{:8}{:{}}client {}", "", fmt::format("client {}", race.first->client),

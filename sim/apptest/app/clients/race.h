@@ -19,6 +19,8 @@ struct Race {
   const RequestRecord* first = nullptr;  // The read, or the request whose response was late.
   const RequestRecord* other = nullptr;  // The other client's request that came in between.
   const RequestRecord* write = nullptr;  // Null for a late response.
+  // A write to `table` that changed no row after `other`, if `write` then changed another table.
+  const RequestRecord* missed = nullptr;
   std::string table;
   bool is_about_rows = false;  // `other` is known to have changed the rows that `first` read.
 };
@@ -33,7 +35,7 @@ struct Races {
 
 Races find_races(const Journal& journal, const RowComparison& compare);
 std::string race_advice(const Race& race);
-// The IDs of its two or three requests.
+// The IDs of its two to four requests.
 std::set<std::uint64_t> race_requests(const Race& race);
 // The requests of the two clients in two columns, below a heading. Each line is printable.
 std::vector<std::string> race_lines(const Journal& journal, const Race& race);

@@ -64,25 +64,52 @@ std::map<std::uint64_t, Work> work_in(const Journal& journal) {
   return all;
 }
 
+// The first requests of work, by the shape of their statement and then by client.
+using Beginnings = std::map<std::uint64_t, std::map<ClientId, const RequestRecord*>>;
+
+// Workers usually run the same statements, so another client's transaction is taken for new work.
+bool may_retry(const RequestRecord& later, const Work& work) {
+  return !work.is_transaction || later.turn == 0 || work.first->turn == 0 ||
+         later.client == work.first->client || later.client == work.failed->client;
+}
+
+Repeated compare_attempts(const Work& work, const RequestRecord* failed, const Work& again) {
+  const auto [before, after] = std::ranges::mismatch(
+      work.statements, again.statements, [](const RequestRecord* a, const RequestRecord* b) {
+        return request_sql(*a) == request_sql(*b);
+      });
+  const bool differs = before != work.statements.end() && after != again.statements.end();
+  return {.first = work.first,
+          .failed = failed,
+          .again = again.first,
+          .before = differs ? *before : nullptr,
+          .after = differs ? *after : nullptr};
+}
+
 }  // namespace
 
 std::optional<Unretried> find_unretried(const Journal& journal) {
   const std::map<std::uint64_t, Work> all = work_in(journal);
   // The first statements of later work.
-  std::set<std::uint64_t> begun;
-  std::set<std::uint64_t> done;
+  Beginnings begun;
+  Beginnings done;
   for (const Work& work : all | std::views::values | std::views::reverse) {
     if (work.first == nullptr) continue;
     // The driver repeats such a request by itself, and the repetition is not listed here.
     if (!work.is_transaction && (work.first->only_describes || work.first->is_from_driver))
       continue;
     const std::uint64_t shape = work.first->access.work_shape;
-    if (work.is_done) done.insert(shape);
+    if (work.is_done) done[shape][work.first->client] = work.first;
     // Work that never had a result is replaced by its next attempt, however that ends.
-    const bool is_retried = (work.has_result ? done : begun).contains(shape);
-    if (work.failed != nullptr && !work.is_done && !is_retried)
-      return static_cast<const Unretried&>(work);
-    begun.insert(shape);
+    const auto later = std::views::values((work.has_result ? done : begun)[shape]);
+    const auto retries = [&work](const RequestRecord* each) { return may_retry(*each, work); };
+    if (work.failed != nullptr && !work.is_done && std::ranges::none_of(later, retries)) {
+      Unretried found = static_cast<const Unretried&>(work);
+      for (const RequestRecord* each : later)
+        if (each->id > work.failed->id) found.similar = each;
+      return found;
+    }
+    begun[shape][work.first->client] = work.first;
   }
   return std::nullopt;
 }
@@ -95,14 +122,13 @@ std::vector<Repeated> find_repeated(const Journal& journal) {
     Work& before = previous[work.first->client];
     if (before.is_transaction && before.has_result && before.failed != nullptr && !before.is_done &&
         before.first->access.work_shape == work.first->access.work_shape)
-      repeated.push_back(
-          {.first = before.first, .failed = before.first_failed, .again = work.first});
+      repeated.push_back(compare_attempts(before, before.first_failed, work));
     before = work;
   }
   return repeated;
 }
 
-std::optional<Aborted> find_aborted(const Journal& journal) {
+std::optional<Repeated> find_aborted(const Journal& journal) {
   const std::map<std::uint64_t, Work> all = work_in(journal);
   std::map<std::pair<ClientId, std::uint64_t>, const Work*> next;  // By the first statement.
   for (const Work& work : all | std::views::values | std::views::reverse) {
@@ -110,14 +136,7 @@ std::optional<Aborted> find_aborted(const Journal& journal) {
     const Work* const again =
         std::exchange(next[{work.first->client, work.first->access.work_shape}], &work);
     if (again == nullptr || work.failed == nullptr || !work.failed->was_aborted()) continue;
-    const auto [before, after] = std::ranges::mismatch(
-        work.statements, again->statements, [](const RequestRecord* a, const RequestRecord* b) {
-          return request_sql(*a) == request_sql(*b);
-        });
-    const bool differs = before != work.statements.end() && after != again->statements.end();
-    return Aborted{{.first = work.first, .failed = work.failed, .again = again->first},
-                   differs ? *before : nullptr,
-                   differs ? *after : nullptr};
+    return compare_attempts(work, work.failed, *again);
   }
   return std::nullopt;
 }
