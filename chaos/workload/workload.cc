@@ -201,10 +201,11 @@ Workload::Reply Workload::send(Clients& clients, const sim::Task& task, bool uni
 
 Outcome Workload::perform_interactive(Clients& clients, const sim::Task& task,
                                       std::uint64_t process) {
-  sim::InteractiveTransaction transaction(task, {.nodes = places_.size(),
-                                                 .timeout = options_.timeout,
-                                                 .idle_limit = *options_.idle_limit,
-                                                 .disks_fill = options_.disks_fill});
+  sim::InteractiveTransaction transaction(
+      task, {.nodes = places_.size(),
+             .timeout = options_.timeout,
+             .idle_limit = *options_.idle_limit,
+             .was_disk_full = [this] { return options_.disks_fill; }});
   const std::int64_t called = now();
   while (const auto next = transaction.next()) {
     std::this_thread::sleep_for(next->pause);
