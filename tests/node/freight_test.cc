@@ -90,6 +90,20 @@ TEST_F(FreightTest, frames_arrive_whole_and_in_order) {
   EXPECT_EQ(sent_, 1u + 1 + 1 + 2 + 50 + 1) << "nothing twice";
 }
 
+TEST_F(FreightTest, transfer_to_a_restarted_receiver_ends_soon_but_survives_an_old_reply) {
+  for (const bool has_restarted : {false, true}) {
+    FreightSender sender = make_sender(1);
+    sender.add(now_, {Blob(std::string(5'000, 'a'))}, 0);
+    const auto reply = [&](std::uint64_t arrived) {
+      sender.on_reply(now_, {.haul = 1, .track = {}, .term = {}, .arrived = arrived});
+    };
+    reply(kPiece);
+    reply(0);
+    if (!has_restarted) reply(kPiece);
+    EXPECT_EQ(sender.look(now_ + milliseconds(500)), !has_restarted);
+  }
+}
+
 TEST_F(FreightTest, a_bad_network_costs_time_only) {
   lost_in_100_ = 20;
   doubled_in_100_ = 20;

@@ -20,6 +20,10 @@ constexpr Duration kFirstGuess = milliseconds(100);
 constexpr Tunable<Duration> kPatience{"peer_chunk_timeout", seconds(3)};
 constexpr Duration kSparedMax = seconds(1);
 
+Duration resend_delay(Duration round_trip) {
+  return std::max(2 * kFirstGuess, 3 * round_trip);
+}
+
 // `size` bytes from `from` on, of all parts together.
 std::string slice(const std::vector<Blob>& parts, std::uint64_t from, std::uint64_t size) {
   std::string bytes;
@@ -90,7 +94,12 @@ void FreightSender::send_piece(TimePoint now) {
 }
 
 void FreightSender::on_reply(TimePoint now, const wire::PieceReply& reply) {
-  if (reply.haul != haul_ || reply.arrived < arrived_ || reply.arrived > end_) return;
+  if (reply.haul != haul_) return;
+  // A receiver that has restarted waits for the first chunk, which is gone. The reply may also be
+  // an old one, so the transfer ends only if no better one follows soon.
+  if (reply.arrived == 0 && arrived_ > 0 && !done())
+    moved_at_ = std::min(moved_at_, now + 2 * resend_delay(last_) - kPatience());
+  if (reply.arrived < arrived_ || reply.arrived > end_) return;
   moved_at_ = now;  // The last of a frame is answered when it was heeded: that may take a while.
   if (reply.arrived == arrived_) return;
   arrived_ = reply.arrived;
@@ -131,7 +140,7 @@ void FreightSender::go_on_at(std::uint64_t offset) {
 bool FreightSender::look(TimePoint now) {
   if (done()) return !is_over(now);
   if (now - moved_at_ >= kPatience()) return false;
-  const Duration late = std::max(2 * kFirstGuess, 3 * last_);
+  const Duration late = resend_delay(last_);
   if (under_way_.empty() || now - under_way_.front().at < late) return true;
   under_way_.clear();
   window_ = kWindowMin() * options_.piece_bytes;
