@@ -87,7 +87,8 @@ std::string Writer::rows_of(int depth) {
   };
   switch (c_.below(4)) {
     case 0:
-      return joined({"SELECT ", expression(depth), ",b,c,n FROM t ORDER BY id LIMIT ",
+      // A plan that scans an index and sorts would draw the random values in another order.
+      return joined({"SELECT ", expression(depth), ",b,c,n FROM t NOT INDEXED ORDER BY id LIMIT ",
                      pick({"2", "5", "1"})});
     case 1:
       return joined({"SELECT k,v,n,n FROM u WHERE n<", number()});
