@@ -228,6 +228,20 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
   };
   const bool ends_at_name = std::ranges::any_of(content.listed_bases, is_early_end) ||
                             std::ranges::any_of(content.corrupt_logs, is_early_end);
+  // A leader's clock can be set back across `time` just before another leader takes over. If the
+  // archived times then only rise, no restore can tell that `time` has occurred twice.
+  const auto is_step_hidden = [&](LogIndex index) {
+    bool had_passed = false;
+    WallTime newest = time;
+    for (const auto& [earlier, entry] : content.entries) {
+      if (earlier <= range.latest || earlier > index) continue;
+      if (std::ranges::min(entry.times) < newest) return false;
+      newest = std::ranges::min(entry.times);
+      const Commit* commit = find_commit(content, earlier);
+      if (commit != nullptr && commit->highest > time && entry.earliest > time) had_passed = true;
+    }
+    return had_passed && excluded("doubtful restore times");
+  };
   for (const auto& [index, entry] : content.entries) {
     // A doubt must begin with an entry that may be later, and end with one that may be earlier.
     if (restored.doubt &&
@@ -240,7 +254,7 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     // Other nodes may have archived the entry too, by their own clocks. A restore reads one copy.
     const WallTime lowest = is_own ? std::ranges::min(entry.times) : commit->lowest;
     const WallTime highest = is_own ? std::ranges::max(entry.times) : commit->highest;
-    if (index > range.latest && highest <= time)
+    if (index > range.latest && highest <= time && !is_step_hidden(index))
       return fmt::format("{}, but entry {} was committed by {}", result, index.value,
                          restore::time_text(highest));
     if (index <= range.earliest && lowest > time)
