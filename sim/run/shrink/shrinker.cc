@@ -39,6 +39,7 @@ class Shrinker {
     keep_last_period();
     while (has_time() && search()) {
     }
+    remove_single_operations();
     Shrunk shrunk{.plan = {}, .reached_limit = !has_time()};
     // The recording names the nodes and times of the actual run, which the plan may not.
     if (const Trial last{current_}; last.plan != best_.plan)
@@ -150,6 +151,16 @@ class Shrinker {
       }
     }
     if (has_time()) try_in_order(batch);
+  }
+
+  // The search draws its cuts at random, and can give up before it has tried each operation.
+  void remove_single_operations() {
+    for (std::size_t i = current_.steps.size(); i-- > 0 && has_time();) {
+      if (i >= current_.steps.size() || !is_operation(current_.steps[i].verb)) continue;
+      Plan plan = current_;
+      plan.steps.erase(plan.steps.begin() + static_cast<std::ptrdiff_t>(i));
+      try_in_order({trial_of(std::move(plan))});
+    }
   }
 
   // Reductions that have failed less often are drawn more often. Zero: it is given up.
