@@ -29,6 +29,7 @@ class Program:
     advice: str  # A part of the advice that its bug must get.
     flags: tuple[str, ...] = ()
     advice_without_faults: str = ""  # Replaces `advice` if the shrunk failure needs no fault.
+    uses_real_time: bool = False  # Its requests depend on a lease or timeout on the real clock.
 
     def expected_advice(self, failure: Any) -> str:
         has_faults = "--faults none" not in failure["replay"]
@@ -61,9 +62,9 @@ PROGRAMS = [
     # waits for its turn behind the other client's polls, and shrinking then removes the pause.
     Program("local_lease.py", "stood still",
             ("--faults", "all,pause_client", "--pause-limit", "600ms"),
-            advice_without_faults="make the write conditional"),
+            advice_without_faults="make the write conditional", uses_real_time=True),
     Program("late_attempt.py", "after its client had given up",
-            ("--faults", "all,delay_request,delay_response")),
+            ("--faults", "all,delay_request,delay_response"), uses_real_time=True),
     Program("interrupted_job.py", "The application was killed",
             ("--faults", "all,kill_app_before,kill_app_after", "--check",
              shlex.join([*PYTHON, str(GALLERY / "interrupted_job.py"), "--check"]))),
