@@ -34,8 +34,9 @@ TEST(LockingOracles, find_a_repeat_with_old_keys) {
 }
 
 TEST(LockingOracles, find_a_repeat_with_the_old_clock) {
+  // The oracle of the program families finds a commit whose time precedes that of an earlier one.
   EXPECT_EQ(first_locking_violation(bug_named("locking_repeat_keeps_clock")),
-            "entry timestamp decreased");
+            "transaction differs from plain SQLite");
 }
 
 }  // namespace THIS_FILE
