@@ -244,7 +244,8 @@ void WebhookSender::accept(std::uint64_t through) {
 
 void WebhookSender::sent(const WebhookReply& reply) {
   if (!reply.error.empty()) return failed(reply);
-  if (++service_.batches_sent % kBatchesPerIncrease() == 0)
+  // A refusal repeats the whole commit, so a limit that rose within one could be refused for ever.
+  if (++service_.batches_sent % kBatchesPerIncrease() == 0 && batch_->through > 0)
     batch_bytes_ = std::min(2 * batch_bytes_, kBatchBytes());
   if (!std::exchange(service_.last_error, {}).empty())
     log(LogLevel::info, service_.sink + " accepts changes again");
