@@ -9,7 +9,6 @@ int code_of_refusal(const client::Outcome& outcome) {
   if (outcome.extended_code > 0 && primary >= SQLITE_ERROR && primary <= SQLITE_NOTADB)
     return outcome.extended_code;
   const std::string& code = outcome.code;
-  if (code == "UNAUTHORIZED") return SQLITE_AUTH;
   if (code == "WRONG_CLUSTER" || code == "TLS_REFUSED" || code == "NOT_LOCKSTEP")
     return SQLITE_CANTOPEN;
   return code == "REQUEST_TOO_LARGE" ? SQLITE_TOOBIG : SQLITE_ERROR;
@@ -31,6 +30,10 @@ Verdict verdict_of(const client::Outcome& outcome, bool in_transaction) {
   // The loss is reported once, and a program would repeat a busy statement without a look.
   if (outcome.has_lost_objects) return {SQLITE_ERROR, outcome.message};
   if (outcome.kind == cancelled) return {SQLITE_INTERRUPT};
+  if (outcome.kind == error && outcome.code == "UNAUTHORIZED")
+    return {SQLITE_AUTH, outcome.message +
+                             ". The user is the option user=NAME after the addresses, and the "
+                             "password is LOCKSTEP_PASSWORD"};
   if (outcome.kind == error) return {code_of_refusal(outcome), outcome.message};
   // Frameworks recognise a retryable error by these words.
   const std::string locked = "database is locked";
