@@ -42,7 +42,8 @@ Status check_side_file(const std::string& path, const std::string& side, bool is
               path +
                   (is_journal ? " may hold half of a transaction, because " + side + " is not empty"
                               : " may lack committed data, because " + side + " is not empty") +
-                  "; make a consistent copy with sqlite3 FILE \".backup COPY\" and use the copy");
+                  "; make a consistent copy with sqlite3 \"file:FILE?mode=rw\" \".backup COPY\" "
+                  "and use the copy");
 }
 
 bool is_locked(const std::string& path) {

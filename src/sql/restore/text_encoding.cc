@@ -19,7 +19,8 @@ constexpr std::pair<std::string_view, std::string_view> kOtherFormats[] = {
     {"\x28\xb5\x2f\xfd", "compressed with zstd; decompress it first, or use gzip"},
     {"BZh", "compressed with bzip2; decompress it first, or use gzip"},
     {"\x1f\x8b", "compressed with gzip twice; decompress it first"},
-    {"\x37\x7f\x06", "a SQLite WAL file; send a copy made by `sqlite3 FILE '.backup COPY'`"},
+    {"\x37\x7f\x06",
+     "a SQLite WAL file; send a copy made by `sqlite3 'file:FILE?mode=rw' '.backup COPY'`"},
     {kEncryptionMagic, kEncryptedBackup},
     {"\xff\xfe\0\0"sv, "UTF-32 text; save it as UTF-8"},
     {"\0\0\xfe\xff"sv, "UTF-32 text; save it as UTF-8"}};
