@@ -197,6 +197,26 @@ TEST_F(TranscriptRules, idle_timeout_alone_does_not_justify_an_error) {
   EXPECT_NE(stream->transactions().back().conflict, "");
 }
 
+// Whether the first statement of a stream may get TRANSACTION_TIMEOUT after that time.
+bool may_time_out(Role role, Duration taken) {
+  Violations violations;
+  const Transcript::Options options;
+  Transcript stream(violations, options, 0);
+  Call call;
+  call.operations.push_back({.steps = {{.statement = {.role = role}}}});
+  stream.send(call, {.clocks = {TimePoint{}}});
+  stream.receive({.status = 200, .baton = "b", .results = {{failure("TRANSACTION_TIMEOUT")}}},
+                 {.clocks = {TimePoint(taken)}});
+  return !violations.any();
+}
+
+TEST(FirstStatement, times_out_only_if_it_begins_a_write_transaction_and_reaches_the_limit) {
+  EXPECT_TRUE(may_time_out(Role::begin_immediate, seconds(300)));
+  EXPECT_FALSE(may_time_out(Role::begin_immediate, seconds(299)));
+  EXPECT_FALSE(may_time_out(Role::begin, seconds(300)));
+  EXPECT_FALSE(may_time_out(Role::write, seconds(300)));
+}
+
 // Whether a request with a key may fail as a whole, if the cluster has reached `later` by then.
 bool may_fail_with(unsigned status, const std::string& code, Moment later = {},
                    const std::vector<Role>& roles = {Role::write}) {

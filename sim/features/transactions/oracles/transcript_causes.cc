@@ -122,6 +122,10 @@ void Transcript::check_cause(const Statement& statement, const Outcome& error) {
       (is_autocommit() && statement.role == Role::read && !has_own_connection_);
   if (error.code == "TRANSACTION_ABORTED" && needs_nothing && call_.key.empty())
     return refute("the server had nothing to roll back for it");
+  // The time limit counts from when the BEGIN takes the writer, so a slow worker can use it up.
+  if (is_autocommit() && statement.role == Role::begin_immediate &&
+      error.code == "TRANSACTION_TIMEOUT" && elapsed(sent_, now_) >= options_.limits.total_timeout)
+    return;
   if (is_autocommit() && error.code != "TRANSACTION_ABORTED" && call_.key.empty())
     return refute("no transaction was open");
   if (!is_open()) return;
