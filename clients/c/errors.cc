@@ -32,8 +32,8 @@ Verdict verdict_of(const client::Outcome& outcome, bool in_transaction) {
   if (outcome.kind == cancelled) return {SQLITE_INTERRUPT};
   if (outcome.kind == error && outcome.code == "UNAUTHORIZED")
     return {SQLITE_AUTH, outcome.message +
-                             ". The user is the option user=NAME after the addresses, and the "
-                             "password is LOCKSTEP_PASSWORD"};
+                             ". Check the option user=NAME after the addresses, and the "
+                             "environment variable LOCKSTEP_PASSWORD"};
   if (outcome.kind == error) return {code_of_refusal(outcome), outcome.message};
   // Frameworks recognise a retryable error by these words.
   const std::string locked = "database is locked";

@@ -106,7 +106,7 @@ Status prepare_directory(const std::string& path) {
     return fail(Errc::exists,
                 path +
                     " is a file, whose data the cluster would hide. Stop the programs that use it, "
-                    "and copy it with `sqlite3 -readonly FILE '.backup copy.db'`. "
+                    "and copy it with `sqlite3 'file:FILE?mode=rw' '.backup copy.db'`. "
                     "Load the copy with `lockstep -e '.restore copy.db' ADDRESS`, which replaces "
                     "the cluster's data. Then move the file away");
   if (!directory) return cannot_prepare(path, errno);
