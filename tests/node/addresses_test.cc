@@ -13,7 +13,8 @@ class Addresses : public testing::Test {
   Addresses() { move_in_log("old"); }
   void move_in_log(const std::string& address) { members_.put({kNode, address, true}); }
   bool note(int at_ms, const std::string& address) {
-    return book_.note(TimePoint{} + seconds(100) + milliseconds(at_ms), kNode, address, members_);
+    return book_.note(TimePoint{} + seconds(100) + milliseconds(at_ms), kNode, address, members_,
+                      std::nullopt);
   }
   std::string found() { return book_.find(kNode, members_); }
 
@@ -71,6 +72,18 @@ TEST_F(Addresses, who_is_no_member_may_speak_from_anywhere) {
   EXPECT_TRUE(note(0, "one"));
   EXPECT_TRUE(note(1, "two"));
   EXPECT_EQ(found(), "two");
+}
+
+TEST_F(Addresses, a_joining_node_evicts_strangers_but_never_the_leader) {
+  members_.remove(kNode);
+  ASSERT_TRUE(note(0, "leader"));
+  for (int number = 1; number <= 100; ++number) {
+    const std::string name = "stranger" + std::to_string(number);
+    book_.note(TimePoint{} + seconds(100 + number), NodeId{name}, name, members_, kNode);
+  }
+  EXPECT_EQ(found(), "leader");
+  EXPECT_EQ(book_.find(NodeId{"stranger36"}, members_), "");
+  EXPECT_EQ(book_.find(NodeId{"stranger37"}, members_), "stranger37");
 }
 
 }  // namespace THIS_FILE

@@ -156,7 +156,8 @@ bool Consensus::is_strangers(const std::string& address, const NodeId& to,
 }
 
 bool Consensus::note_sender(const NodeId& id, const std::string& address, ClusterId cluster) {
-  if (!addresses_.note(env_.clock.now(), id, address, core_.membership())) return false;
+  if (!addresses_.note(env_.clock.now(), id, address, core_.membership(), core_.leader()))
+    return false;
   identity_.note_sender(id, cluster);
   return true;
 }

@@ -19,12 +19,12 @@ std::string in_log(const NodeId& id, const raft::Membership& members) {
 }  // namespace
 
 bool AddressBook::note(TimePoint now, const NodeId& id, const std::string& address,
-                       const raft::Membership& members) {
+                       const raft::Membership& members, const std::optional<NodeId>& leader) {
   if (address.empty()) return true;
   const std::string logged = in_log(id, members);
   const auto known = heard_.find(id);
   if (known == heard_.end()) {
-    if (members.find(id) == nullptr) make_room(members);
+    if (members.find(id) == nullptr) make_room(members, leader);
     auto& heard = heard_[id];
     heard = {address, logged, now, {}};
     if (address == logged) heard.in_log_at = now;
@@ -43,11 +43,11 @@ bool AddressBook::note(TimePoint now, const NodeId& id, const std::string& addre
   return true;
 }
 
-void AddressBook::make_room(const raft::Membership& members) {
+void AddressBook::make_room(const raft::Membership& members, const std::optional<NodeId>& leader) {
   std::size_t strangers = 0;
   auto oldest = heard_.end();
   for (auto each = heard_.begin(); each != heard_.end(); ++each) {
-    if (members.find(each->first) != nullptr) continue;
+    if (members.find(each->first) != nullptr || each->first == leader) continue;
     ++strangers;
     if (oldest == heard_.end() || each->second.at < oldest->second.at) oldest = each;
   }

@@ -25,9 +25,10 @@ class AddressBook {
  public:
   // A frame came from `id`, which says that it listens at `address`. `members`: those in force.
   // False: a node of that name speaks from another address lately, which is kept: the frame is not
-  // to be heeded.
+  // to be heeded. The address of `leader` is never evicted: a joining node knows no members until
+  // it has fetched the snapshot from there.
   bool note(TimePoint now, const NodeId& id, const std::string& address,
-            const raft::Membership& members);
+            const raft::Membership& members, const std::optional<NodeId>& leader);
   // Empty: unknown.
   [[nodiscard]] std::string find(const NodeId& id, const raft::Membership& members) const;
 
@@ -38,7 +39,7 @@ class AddressBook {
     TimePoint at;                        // when it spoke from there last
     std::optional<TimePoint> in_log_at;  // when it spoke last from where the log says that it is
   };
-  void make_room(const raft::Membership& members);
+  void make_room(const raft::Membership& members, const std::optional<NodeId>& leader);
 
   std::map<NodeId, Heard> heard_;
 };
