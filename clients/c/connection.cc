@@ -4,12 +4,16 @@
 #include <utility>
 
 #include "client/stream/sql_tokens.h"
+#include "process.h"
 
 namespace lockstep::library {
 namespace {
 
 bool process_is_in_utc() {
   constexpr std::time_t kSeason = 91L * 24 * 60 * 60;
+  // The C library's own lock for the time zone would stay held in the child of a concurrent fork(),
+  // and the thread sanitizer cannot see it.
+  const auto lock = lock_process();
   ::tzset();
   for (int season = 0; season < 4; ++season) {
     const std::time_t time = std::time(nullptr) + season * kSeason;

@@ -174,6 +174,16 @@ TEST_F(Guest, threads_share_a_connection_or_open_their_own) {
   EXPECT_EQ(other.number(), 120);
 }
 
+// With no request between them, the opens overlap often enough for the thread sanitizer.
+TEST_F(Guest, threads_open_connections_at_the_same_time) {
+  std::vector<std::jthread> threads(4);
+  for (std::jthread& thread : threads) {
+    thread = std::jthread([] {
+      for (int round = 0; round < 300; ++round) EXPECT_EQ(sqlite3_errcode(Db()), SQLITE_OK);
+    });
+  }
+}
+
 TEST_F(Guest, a_transaction_stays_the_parents_after_fork) {
   ASSERT_EQ(db.run("BEGIN; INSERT INTO g VALUES (1)"), SQLITE_OK);
   const pid_t child = ::fork();
