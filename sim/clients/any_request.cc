@@ -1,6 +1,7 @@
 #include "sim/clients/any_request.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <utility>
@@ -86,12 +87,9 @@ constexpr std::array kOdd = {
 }  // namespace
 
 std::string any_setup() {
-  std::string body = "[";
-  for (const std::string& statement : grammar_schema()) {
-    if (body.size() > 1) body += ",";
-    body += sim::quoted(statement);
-  }
-  return body + "]";
+  std::vector<std::string> statements = grammar_schema();
+  for (std::string& statement : statements) statement = sim::quoted(statement);
+  return fmt::format("[{}]", fmt::join(statements, ","));
 }
 
 AnyRequest any_request(std::uint64_t seed, Duration timeout) {
