@@ -11,8 +11,8 @@ namespace {
 
 bool process_is_in_utc() {
   constexpr std::time_t kSeason = 91L * 24 * 60 * 60;
-  // The C library's own lock for the time zone would stay held in the child of a concurrent fork(),
-  // and the thread sanitizer cannot see it.
+  // glibc locks the time zone itself, but a concurrent fork() would leave that lock held in the
+  // child, and the thread sanitizer cannot see it. Our lock has neither problem.
   const auto lock = lock_process();
   ::tzset();
   for (int season = 0; season < 4; ++season) {
