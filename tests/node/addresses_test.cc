@@ -74,16 +74,16 @@ TEST_F(Addresses, who_is_no_member_may_speak_from_anywhere) {
   EXPECT_EQ(found(), "two");
 }
 
-TEST_F(Addresses, a_joining_node_evicts_strangers_but_never_the_leader) {
+TEST_F(Addresses, a_joining_node_evicts_other_peers_but_never_the_leader) {
   members_.remove(kNode);
   ASSERT_TRUE(note(0, "leader"));
   for (int number = 1; number <= 100; ++number) {
-    const std::string name = "stranger" + std::to_string(number);
+    const std::string name = "peer" + std::to_string(number);
     book_.note(TimePoint{} + seconds(100 + number), NodeId{name}, name, members_, kNode);
   }
   EXPECT_EQ(found(), "leader");
-  EXPECT_EQ(book_.find(NodeId{"stranger36"}, members_), "");
-  EXPECT_EQ(book_.find(NodeId{"stranger37"}, members_), "stranger37");
+  EXPECT_EQ(book_.find(NodeId{"peer36"}, members_), "");
+  EXPECT_EQ(book_.find(NodeId{"peer37"}, members_), "peer37");
 }
 
 }  // namespace THIS_FILE
