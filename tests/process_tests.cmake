@@ -10,7 +10,8 @@ endif()
 # Most tests mostly wait, and share no port or file, so they run beside each other. These run alone, because they
 # measure delays or memory under their own load, rebuild the programs, or use Docker and network namespaces.
 set(runs_alone "^chaos\\." "^(asan|tsan)\\.load" "^packaging\\.(image|image_parts|kubernetes|package)$"
-    "^docs\\.readme" "^cluster\\.(auth|endless_write|hostile_http|hostile_peer|long_write|overlapping_reads|rolling_restart)$")
+    "^docs\\.readme"
+    "^cluster\\.(auth|cluster|endless_write|hostile_http|hostile_peer|long_write|overlapping_reads|rolling_restart)$")
 list(JOIN runs_alone "|" runs_alone)
 # ci/test gives CTest two slots for each core. A test that mostly waits takes one. These keep one core busy, and take
 # two, like the unit tests.
