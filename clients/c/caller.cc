@@ -10,6 +10,7 @@
 
 #include "background.h"
 #include "handles.h"
+#include "open_sessions.h"
 #include "process.h"
 
 namespace lockstep::library {

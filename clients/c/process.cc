@@ -9,18 +9,12 @@
 #include <exception>
 #include <map>
 #include <optional>
-#include <set>
-#include <vector>
 
-#include "background.h"
 #include "client/stream/database_paths.h"
 #include "client/stream/shared_lock.h"
-#include "session.h"
 
 namespace lockstep::library {
 namespace {
-
-constexpr Duration kExitWait = seconds(1);
 
 std::string variable(const char* name) {
   const char* const value = ::secure_getenv(name);
@@ -34,7 +28,6 @@ struct Process {
   const std::string password = variable("LOCKSTEP_PASSWORD");
   std::mutex mutex;
   std::map<std::string, Database> databases;  // By path, from their first use.
-  std::set<std::shared_ptr<Session>> sessions;
 };
 
 Process& process() {
@@ -56,26 +49,6 @@ void start_child() {
   // The client registers its handlers first, so that its lock is free again in start_child().
   client::lock_shared_state().unlock();
   ::pthread_atfork([] { process().mutex.lock(); }, [] { process().mutex.unlock(); }, start_child);
-}
-
-// This runs after the program's own exit handlers, which may still commit. Without the rollback,
-// every writer would wait for the server's idle timeout.
-[[gnu::destructor]] void roll_back_at_exit() try {
-  const auto deadline = std::chrono::steady_clock::now() + kExitWait;
-  std::unique_lock lock(process().mutex, std::defer_lock);
-  // A signal handler may have called exit() while its own thread holds the lock.
-  while (!lock.try_lock()) {
-    if (std::chrono::steady_clock::now() > deadline) return;
-    std::this_thread::sleep_for(milliseconds(1));
-  }
-  std::vector<std::future<void>> rollbacks;
-  for (const std::shared_ptr<Session>& session : process().sessions)
-    if (session->needs_rollback_at_exit())
-      rollbacks.push_back(in_background([session] { session->end_at_exit(); }));
-  lock.unlock();
-  for (const auto& rollback : rollbacks) rollback.wait_until(deadline);
-} catch (const std::exception&) {
-  // Without memory or threads, the idle timeout ends the transactions.
 }
 
 bool is_same_file(const std::string& a, const std::string& b) {
@@ -106,6 +79,10 @@ Result<Database*> use_database(const client::DatabasePath& entry) {
 
 std::unique_lock<std::mutex> lock_process() {
   return std::unique_lock(process().mutex);
+}
+
+std::unique_lock<std::mutex> try_lock_process() {
+  return {process().mutex, std::try_to_lock};
 }
 
 bool is_configured() {
@@ -151,16 +128,6 @@ Status claim_cluster(Database& database) {
 
 void warn(const std::string& text) {
   std::fprintf(stderr, "lockstep: %s\n", text.c_str());
-}
-
-void add_session(const std::shared_ptr<Session>& session) {
-  const auto lock = lock_process();
-  process().sessions.insert(session);
-}
-
-void remove_session(const std::shared_ptr<Session>& session) {
-  const auto lock = lock_process();
-  process().sessions.erase(session);
 }
 
 }  // namespace lockstep::library

@@ -1,9 +1,8 @@
-// The library's state in a process: its configuration, its databases, and what it does at fork()
-// and at exit. Any thread may call these functions. The state is never destroyed, because a program
-// may use SQLite in its exit handlers.
+// The library's state in a process: its configuration, its databases, and what it does at fork().
+// Any thread may call these functions. The state is never destroyed, because a program may use
+// SQLite in its exit handlers.
 #pragma once
 
-#include <memory>
 #include <mutex>
 #include <string>
 
@@ -12,10 +11,9 @@
 
 namespace lockstep::library {
 
-class Session;
-
 // This lock is never held during a request. fork() takes it too.
 std::unique_lock<std::mutex> lock_process();
+std::unique_lock<std::mutex> try_lock_process();
 
 // LOCKSTEP_DATABASES was set when the library was loaded.
 bool is_configured();
@@ -27,9 +25,5 @@ Status claim_cluster(Database& database);
 
 // Writes a line to standard error.
 void warn(const std::string& text);
-
-// A session that is added gets its transaction rolled back at exit.
-void add_session(const std::shared_ptr<Session>& session);
-void remove_session(const std::shared_ptr<Session>& session);
 
 }  // namespace lockstep::library

@@ -27,7 +27,9 @@ struct Uncancellable {
 Session::Session(Database& database, bool is_read_only)
     : database_(database),
       stream_(database.cluster),
-      options_{.timeout = database.settings.timeout} {
+      options_{.timeout = database.settings.timeout},
+      guard_(database, stream_, options_,
+             [this](const client::Statement& statement) { return send(statement); }) {
   stream_.set_later(client::Statement(database.settings.foreign_keys ? "PRAGMA foreign_keys=1"
                                                                      : "PRAGMA foreign_keys=0"));
   if (is_read_only) stream_.set_later(client::Statement("PRAGMA query_only=1"));
@@ -67,11 +69,14 @@ Response Session::run_checked(const Request& request) {
         {SQLITE_ABORT_ROLLBACK,
          "the transaction has failed, and statements are refused until ROLLBACK. The cause was: " +
              *failure_}};
+  return guard_.run(statement, [&] { return run_admitted(request); });
+}
+
+Response Session::run_admitted(const Request& request) {
+  const client::Statement& statement = request.statement;
+  const Kind kind = statement.kind;
   Verdict checked;
-  if (kind != Kind::toggle && kind != Kind::begin_deferred && kind != Kind::rollback &&
-      kind != Kind::commit)
-    checked = check_cluster();
-  if (checked.is_ok() && (kind == Kind::read || kind == Kind::write)) {
+  if (kind == Kind::read || kind == Kind::write) {
     checked = check_own_names(database_, request.own_names, statement, request.has_zone_argument,
                               [this](const char* sql, client::Spool& rows) {
                                 Response response = send(client::Statement(sql));
@@ -109,24 +114,6 @@ Response Session::send(const client::Statement& statement) {
       outcome.code != "SQLITE_CONSTRAINT")
     fail_transaction(is_unknown ? response.verdict.message : outcome.message);
   return response;
-}
-
-// A process does this once for each database, before its first statement.
-Verdict Session::check_cluster() {
-  if (is_checked_) return {};
-  if (const auto lock = lock_process(); !database_.cluster_id.empty()) {
-    is_checked_ = true;
-    return {};
-  }
-  Verdict verdict = send(client::Statement::describing("SELECT 1")).verdict;
-  if (!verdict.is_ok()) return verdict;
-  if (!stream_.has_c_api())
-    return {SQLITE_CANTOPEN,
-            "the cluster of " + database_.path +
-                " runs a release before 0.6.0, which this library cannot use. Upgrade all nodes"};
-  if (const Status claimed = claim_cluster(database_); !claimed)
-    return {SQLITE_CANTOPEN, claimed.error().text};
-  return {};
 }
 
 void Session::fail_transaction(std::string cause) {

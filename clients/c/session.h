@@ -16,20 +16,10 @@
 
 #include "client/stream/stream.h"
 #include "database.h"
-#include "errors.h"
+#include "path_guard.h"
+#include "request.h"
 
 namespace lockstep::library {
-
-struct Request {
-  client::Statement statement;
-  Names own_names = {};
-  bool has_zone_argument = false;
-};
-
-struct Response {
-  Verdict verdict;
-  client::StatementResult result = {};
-};
 
 class Session {
  public:
@@ -59,8 +49,8 @@ class Session {
 
  private:
   Response run_checked(const Request& request);
+  Response run_admitted(const Request& request);
   Response send(const client::Statement& statement);
-  Verdict check_cluster();
   void fail_transaction(std::string cause);
   void note_state();
   [[nodiscard]] bool is_open() const { return stream_.state() != client::Stream::State::idle; }
@@ -69,10 +59,10 @@ class Session {
   std::mutex mutex_;  // It keeps the rollback at exit apart from the program's requests.
   client::Stream stream_;
   client::CallOptions options_;
+  PathGuard guard_;
   std::optional<std::string> failure_;  // Why the transaction has failed.
-  bool is_checked_ = false;
-  bool was_in_transaction_ = false;  // Before the last request.
-  bool is_broken_ = false;           // An exception has left the stream in an unknown state.
+  bool was_in_transaction_ = false;     // Before the last request.
+  bool is_broken_ = false;              // An exception has left the stream in an unknown state.
   int access_ = SQLITE_TXN_NONE;
   std::atomic<pid_t> transaction_process_ = 0;
 };
