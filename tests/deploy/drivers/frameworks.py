@@ -30,6 +30,6 @@ def rails(addresses: str, *arguments: str | Path,
             "env", f"RAILS_ENV={environment}", "bin/rails", *arguments]
 
 
-def laravel(addresses: str, *arguments: str | Path) -> list[str | Path]:
+def laravel(addresses: str, *arguments: str | Path, environment: str = "local") -> list[str | Path]:
     return [BIN / "lockstep", "run", "--database", f"database/database.sqlite={addresses}", "--",
-            "php", *arguments]
+            "env", f"APP_ENV={environment}", "php", *arguments]
