@@ -23,6 +23,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/support"))
 from harness import ROOT, free_port  # noqa: E402
+from verdicts import WrongData  # noqa: E402
 
 BLOCK = re.compile(r"^((?:<!-- [^\n]* -->\n)*)```(\w*)\n(.*?)^```$", re.M | re.S)
 FILE_MARK = re.compile(r"<!-- (new )?file (\S+) -->")
@@ -110,14 +111,14 @@ def passes(examples: list[Example], variables: dict[str, str], scratch: Path,
     for number, example in enumerate(examples[:started]):
         output = (scratch / f"{number}.out").read_text(errors="replace")
         if exit_code != 0 and number == started - 1:
-            problem = "timed out" if exit_code is None else f"exited with code {exit_code}"
+            problem = "it timed out" if exit_code is None else f"it exited with code {exit_code}"
         elif example.expected is not None and not matches(example.expected, output):
-            problem = f"should print\n{example.expected}but printed"
+            problem = str(WrongData(f"it should print\n{example.expected}but printed"))
         else:
             continue
         failures += 1
         errors = (scratch / f"{number}.err").read_text(errors="replace")
-        print(f"{example.place}: the example {problem}\n{output[:2000]}\n{errors[-500:]}")
+        print(f"{example.place}: the example failed: {problem}\n{output[:2000]}\n{errors[-500:]}")
     print(f"run_examples: ran {started} of {len(examples)} examples, {failures} failed")
     return failures == 0 and exit_code == 0
 

@@ -9,6 +9,9 @@ die() {
   exit 1
 }
 
+# wrong_data PROBLEM: ends a test that has found a lost, doubled or wrong row. ci/test never repeats such a test.
+wrong_data() { die "WRONG DATA: $*"; }
+
 # skip REASON: ends a test whose machine lacks something, like skip() in requirements.py.
 skip() {
   [[ ${CI:-} != true ]] || die "$1. With CI=true, a test may not be skipped."
@@ -21,13 +24,12 @@ require_go() {
   [[ -z $problem ]] || skip "$problem"
 }
 
-# build_preset PRESET [-DOPTION...] TARGET...: configures and builds. The target `programs` stands
-# for every program, `all` for the tests as well. The variables LOCKSTEP_SQLITE,
+# configure_preset PRESET [-DOPTION...]: the variables LOCKSTEP_SQLITE,
 # LOCKSTEP_SQLITE_DEFENCES and LOCKSTEP_WERROR set the CMake options of the same names. The build folder keeps the first
 # two. Users build the preset `release`, so there it also keeps the third, which is OFF at first.
 # The build may fall back to Debian 13's SQLite, unless LOCKSTEP_SQLITE_FALLBACK is OFF.
-build_preset() {
-  local preset=$1 options=("-DLOCKSTEP_SQLITE_FALLBACK=${LOCKSTEP_SQLITE_FALLBACK:-ON}") targets=() target name
+configure_preset() {
+  local preset=$1 options=("-DLOCKSTEP_SQLITE_FALLBACK=${LOCKSTEP_SQLITE_FALLBACK:-ON}") name
   shift
   if [[ $preset == release ]]; then
     local LOCKSTEP_WERROR=${LOCKSTEP_WERROR:-$(cached_option build/release LOCKSTEP_WERROR)}
@@ -36,17 +38,25 @@ build_preset() {
   for name in LOCKSTEP_SQLITE LOCKSTEP_SQLITE_DEFENCES LOCKSTEP_WERROR; do
     [[ -z ${!name:-} ]] || options+=("-D$name=${!name}")
   done
-  while [[ ${1:-} == -D* ]]; do
-    options+=("$1")
-    shift
-  done
   say "build: configuring build/$preset"
   # By the physical path, because the compiler cache cannot make paths relative through a symbolic link.
-  (cd -P . && cmake --preset "$preset" "${options[@]}" -Wno-dev) >"$(log_file "configure-$preset")" 2>&1 || {
+  (cd -P . && cmake --preset "$preset" "${options[@]}" "$@" -Wno-dev) >"$(log_file "configure-$preset")" 2>&1 || {
     cat "$(log_file "configure-$preset")" >&2
     die "cmake --preset $preset failed"
   }
   warn_about_sqlite "build/$preset"
+}
+
+# build_preset PRESET [-DOPTION...] TARGET...: configures and builds. The target `programs` stands
+# for every program, `all` for the tests as well.
+build_preset() {
+  local preset=$1 options=() targets=() target
+  shift
+  while [[ ${1:-} == -D* ]]; do
+    options+=("$1")
+    shift
+  done
+  configure_preset "$preset" "${options[@]}"
   for target in "$@"; do
     if [[ $target == programs ]]; then
       mapfile -t -O "${#targets[@]}" targets < <(programs_of "build/$preset")
@@ -144,11 +154,17 @@ stop_all() {
   pid_of=()
 }
 
+# show_crashes FOLDER: prints the lines of the logs in that folder that tell of a crash, which makes a failure final.
+show_crashes() {
+  find "$1" -type f \( -name '*log' -o -name out -o -name err \) -exec grep -aH -m 1 -E \
+    'the node crashed with SIG|CHECK failed: |Sanitizer: |: runtime error: ' {} + >&2 || true
+}
+
 # A folder for this run, removed at its end unless the script failed.
 make_scratch() {
   scratch=$(mktemp -d "${TMPDIR:-/tmp}/lockstep-ci.XXXXXX")
   trap 'rc=$?; stop_all; if [[ $rc == 0 ]]; then rm -rf "$scratch"; else
-    echo "the files of this failed test are kept in $scratch" >&2; fi; exit $rc' EXIT
+    show_crashes "$scratch"; echo "the files of this failed test are kept in $scratch" >&2; fi; exit $rc' EXIT
   trap 'exit 130' INT TERM
 }
 

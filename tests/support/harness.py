@@ -15,12 +15,16 @@ import ssl
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import Any, Self, TypeVar
+
+from verdicts import Failure as Failure
+from verdicts import WrongData, report_crash
 
 Json = dict[str, Any]
 Headers = dict[str, str]
@@ -45,17 +49,27 @@ def find_binaries() -> Path:
 BIN = find_binaries()
 
 
-class Failure(AssertionError):
-    """A node did not behave as expected."""
+class RowReads(threading.local):
+    """Counts this thread's queries that returned rows.
+
+    If a condition reads rows and stays false until the timeout, those rows are wrong.
+    """
+
+    count = 0
+
+
+ROW_READS = RowReads()
 
 
 def wait_until(condition: Callable[[], T], what: str = "a condition",
                seconds: float = TIMEOUT) -> T:
     """Polls until `condition` returns a true value, and returns that value."""
     deadline = time.monotonic() + seconds
+    reads = ROW_READS.count
     while not (value := condition()):
         if time.monotonic() > deadline:
-            raise Failure(f"timed out after {seconds} s waiting for {what}")
+            kind = Failure if ROW_READS.count == reads else WrongData
+            raise kind(f"timed out after {seconds} s waiting for {what}")
         time.sleep(0.05)
     return value
 
@@ -151,7 +165,7 @@ class Node:
     def kill(self) -> None:
         if self.process:
             self.process.kill()
-            self.process.wait()
+            report_crash(f"node {self.name}", self.process.wait())
 
     def stop(self) -> int:
         """Sends SIGTERM and returns the exit code."""
@@ -181,9 +195,12 @@ class Node:
     def wait_until(self, condition: Callable[[], T], what: str = "a condition") -> T:
         """Like wait_until, but fails as soon as the node exits, and shows its log."""
         deadline = time.monotonic() + TIMEOUT
+        reads = ROW_READS.count
         while not (value := condition()):
             if not self.is_running() or time.monotonic() > deadline:
-                raise self.failure(f"failed while the test waited for {what}")
+                failure = self.failure(f"failed while the test waited for {what}")
+                has_wrong_rows = self.is_running() and ROW_READS.count != reads
+                raise WrongData(str(failure)) if has_wrong_rows else failure
             time.sleep(0.05)
         return value
 
@@ -257,6 +274,7 @@ class Node:
             return f"status {status}: {text}"
         response = json.loads(text)
         result = (response.get("results") or [response])[0]
+        ROW_READS.count += "error" not in result
         return result.get("error") or result.get("values", [])
 
     def status(self, key: str) -> Any:
@@ -353,6 +371,7 @@ class Cluster:
         response = self[self.running()[0]].json("/db/request", statements)
         if any("error" in each for each in [response, *response.get("results", [])]):
             raise Failure(f"a statement failed: {response}")
+        ROW_READS.count += 1
         return response["results"][-1].get("values")
 
     def logs(self) -> str:
