@@ -38,6 +38,7 @@ BATCH_LIST = "ci/lib/batches.txt"
 # The preset compiles each file alone, so its compilation database has an entry for each.
 CONFIGURE = ["cmake", "--preset", "clang", "-Wno-dev"]
 DATABASE = "build/clang"
+CLANG_TIDY = "clang-tidy-22"
 
 
 def language_of(file: Path) -> str | None:
@@ -87,6 +88,17 @@ def batches(files: list[Path]) -> list[list[Path]]:
     return [main_file_first(group) for group in groups.values()]
 
 
+def with_neighbours(changed: list[Path]) -> list[Path]:
+    """Returns the new files that a full run checks together with one of `changed`."""
+    files = new_files()
+    touched = set(changed) & set(files)
+    cpp = [file for file in files if language_of(file) == "C++"]
+    folders = {(file.parent, language_of(file)) for file in touched}
+    return ([file for batch in batches(cpp) if touched.intersection(batch) for file in batch]
+            + [file for file in files
+               if file not in cpp and (file.parent, language_of(file)) in folders])
+
+
 def main_file_first(group: list[Path]) -> list[Path]:
     """`#pragma once` does not protect the main file, so no other file may include it."""
     text = "".join(file.read_text() for file in group)
@@ -111,10 +123,10 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
         for first, *others in batches(files):
             if first.suffix == ".c" and first.parts[0] == "tests":
                 # Its test compiles it, and clang-tidy would guess the flags of a C++ file.
-                yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", str(first), "--"]
+                yield [CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", str(first), "--"]
                 continue
             checked = "|".join(re.escape("/".join(file.parts[-2:])) for file in [first, *others])
-            yield ["clang-tidy-19", "--quiet", "--config-file=.clang-tidy", "-p", DATABASE,
+            yield [CLANG_TIDY, "--quiet", "--config-file=.clang-tidy", "-p", DATABASE,
                    f"--extra-arg=-I{ROOT}", f"--header-filter=(^|/)({checked})$",
                    # A batch gets the flags of its first file, and another one may need this.
                    "--extra-arg=-DSQLITE_ENABLE_PREUPDATE_HOOK",
@@ -139,7 +151,11 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
         yield ["checkstyle", "-c", "ci/lint/checkstyle.xml", *names]
     elif language == "Go":
         for package in [] if lacks_go("go vet") else sorted({file.parent for file in files}):
-            yield ["env", f"--chdir={package}", "go", "vet", "."]
+            # With cgo, this driver would compile a SQLite that no test uses.
+            uses_gorm = any('"gorm.io/driver/sqlite"' in file.read_text()
+                            for file in package.glob("*.go"))
+            yield ["env", f"--chdir={package}", *(["CGO_ENABLED=0"] if uses_gorm else []),
+                   "go", "vet", "."]
     else:
         yield ["flake8", "--config=.flake8", *names]
         # Folders reuse module names, and runs in parallel can corrupt a shared cache.
@@ -166,11 +182,13 @@ def main() -> int:
     parser.add_argument("file", nargs="*", type=Path, help="check only these, exempt or not")
     parser.add_argument("--only", choices=["c++", "scripts"],
                         help="run only clang-tidy, which takes minutes, or only the other linters")
+    parser.add_argument("--changed", action="store_true",
+                        help="check what a change of the files can affect, but no exempt file")
     arguments = parser.parse_args()
     chosen = [Path(os.path.relpath(file, ROOT)) for file in arguments.file]
     os.chdir(ROOT)
     by_language: dict[str, list[Path]] = defaultdict(list)
-    for file in chosen or new_files():
+    for file in with_neighbours(chosen) if arguments.changed else chosen or new_files():
         language = language_of(file)
         if language and arguments.only in (None, "c++" if language == "C++" else "scripts"):
             by_language[language].append(file)
@@ -178,7 +196,8 @@ def main() -> int:
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         failures = list(pool.map(passes, jobs)).count(False)
     counts = ", ".join(f"{len(files)} {name}" for name, files in sorted(by_language.items()))
-    print(f"run_linters: checked {counts} files; {failures} of {len(jobs)} linter runs failed")
+    print(f"run_linters: checked {counts or 'no'} files; "
+          f"{failures} of {len(jobs)} linter runs failed")
     return 1 if failures else 0
 
 
