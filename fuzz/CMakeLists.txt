@@ -1,8 +1,8 @@
 # Each fuzz/fuzz_X.cc becomes a libFuzzer program fuzz_X, run by ci/fuzz over fuzz/corpus/X/. Needs
-# clang and a sanitizer build: cmake --preset asan -DLOCKSTEP_FUZZ=ON. What lies below is compiled
+# clang and a sanitizer build: cmake --preset ubsan. What lies below is compiled
 # for coverage too, in its simulation flavour only, so that the tests of that build stay quick.
 if(NOT CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
-  message(FATAL_ERROR "LOCKSTEP_FUZZ needs clang: cmake --preset asan -DLOCKSTEP_FUZZ=ON")
+  message(FATAL_ERROR "LOCKSTEP_FUZZ needs clang: cmake --preset ubsan")
 endif()
 
 set(CMAKE_UNITY_BUILD OFF)

@@ -86,4 +86,13 @@ target_link_libraries(sql_story PUBLIC lockstep_sim)
 add_executable(sql_stories ${CMAKE_SOURCE_DIR}/fuzz/sql_stories_main.cc)
 target_link_libraries(sql_stories PRIVATE sql_story)
 
+# Only the presets `ubsan` and `fuzz` link the fuzz targets. The others compile them, so that a change cannot break one unnoticed.
+if(NOT LOCKSTEP_FUZZ)
+  file(GLOB fuzz_sources CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/fuzz/fuzz_*.cc)
+  add_library(fuzz_sources OBJECT ${fuzz_sources})
+  target_link_libraries(fuzz_sources PRIVATE lockstep_sim lockstep_sqlite3)
+  target_include_directories(fuzz_sources PRIVATE ${CMAKE_SOURCE_DIR})
+  target_compile_options(fuzz_sources PRIVATE -O0 -g0)
+endif()
+
 include(${CMAKE_SOURCE_DIR}/tests/process_tests.cmake)

@@ -1,5 +1,5 @@
-# Runs the second tier of the tests once a week: packages, images, the Helm chart, and builds in Debian 12, 13 and testing.
-# See docs/contributing.md.
+# Runs the second tier of the tests once a week: sanitizers, fuzzers, an upgrade, packages, images, the Helm chart, and
+# builds in Debian 12, 13 and testing. See docs/contributing.md.
 name: release-tier
 
 on:
@@ -24,6 +24,9 @@ jobs:
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v7
+        with:
+          # The upgrade test builds the latest release.
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
@@ -37,4 +40,4 @@ jobs:
           git config --global --add safe.directory "$PWD"
           dockerd >/tmp/dockerd.log 2>&1 &
           timeout 60 bash -c 'until docker info >/dev/null 2>&1; do sleep 1; done'
-          ci/test --release --keep-going
+          ci/test --release
