@@ -21,7 +21,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = """apt cmake ctest curl docker git go grep helm iconv journalctl kubectl lockstep
     lockstep-bench lockstep-chaos lockstep-check lockstep-sim lockstepd npm pip sqlite3 sudo
-    systemctl gem rails""".split()
+    systemctl gem rails php""".split()
 # Code spans that read like messages but are syntax.
 NOT_MESSAGES = {"async def", "async for", "async with connection:",
                 "await run_transaction(connection, function, ...)",
