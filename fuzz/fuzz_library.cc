@@ -16,7 +16,12 @@ namespace library = lockstep::library;
 namespace {
 
 void read_settings(std::string_view text) {
-  if (const auto paths = client::parse_database_paths(text, text.substr(text.rfind(';') + 1))) {
+  const std::string all(text);
+  const std::string last(text.substr(text.rfind(';') + 1));
+  for (const client::PathVariables& variables :
+       {client::PathVariables{.databases = all, .local = last}, {.files = all, .aliases = last}}) {
+    const auto paths = client::parse_database_paths(variables);
+    if (!paths) continue;
     CHECK(!paths->databases.empty());
     for (const auto& database : paths->databases) CHECK(!database.addresses.hosts.empty());
   }

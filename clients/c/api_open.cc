@@ -2,12 +2,15 @@
 #include <dlfcn.h>
 #include <gnu/libc-version.h>
 
+#include <algorithm>
 #include <climits>
 #include <exception>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "connection.h"
+#include "marker_watch.h"
 #include "process.h"
 
 namespace lockstep::library {
@@ -54,7 +57,14 @@ int fail_to_open(sqlite3** db, int flags, int code, const char* message) {
   return shim_report(*db, code, message);
 }
 
-int open_remote(sqlite3** db, int flags, Database& database, const OpenTarget& target) {
+bool may_create(std::string_view name, int flags, const OpenTarget& target) {
+  if ((flags & SQLITE_OPEN_CREATE) == 0 || target.is_read_only) return false;
+  return !name.starts_with("file:") ||
+         std::ranges::count(client::split_list(name, "?&#"), "mode=rw") == 0;
+}
+
+int open_remote(const char* name, sqlite3** db, int flags, Database& database,
+                const OpenTarget& target) {
   if (target.has_custom_vfs)
     return fail_to_open(db, flags, SQLITE_CANTOPEN,
                         "a Lockstep cluster cannot use this program's VFS. Open the database with "
@@ -64,6 +74,15 @@ int open_remote(sqlite3** db, int flags, Database& database, const OpenTarget& t
         db, flags, SQLITE_CANTOPEN,
         "a Lockstep cluster cannot run this program's extensions. Remove the call of "
         "sqlite3_auto_extension(), and load them into the nodes with -extensions-path");
+  if (database.entry.is_file) {
+    const client::CallOptions options{.timeout = database.settings.timeout};
+    const Verdict opened = MarkerWatch(database, options).open(may_create(name, flags, target));
+    if (!opened.is_ok())
+      return fail_to_open(db, flags, opened.code,
+                          opened.code == SQLITE_CANTOPEN
+                              ? ("unable to open database file: " + opened.message).c_str()
+                              : opened.message.c_str());
+  }
   if (const int code = open_in_memory(db, flags); code != SQLITE_OK) return code;
   Connection::attach(*db, database, target.path, target.is_read_only);
   // Each limit becomes the server's.
@@ -88,7 +107,7 @@ int open_either(const char* name, sqlite3** db, int flags, const char* vfs, Open
   if (!database)
     return fail_to_open(db, flags, SQLITE_CANTOPEN,
                         ("unable to open database file: " + database.error().text).c_str());
-  return *database != nullptr ? open_remote(db, flags, **database, target) : open_local();
+  return *database != nullptr ? open_remote(name, db, flags, **database, target) : open_local();
 }
 
 template <class OpenLocal>

@@ -5,22 +5,27 @@
 #include <string>
 #include <utility>
 
-#include "client/stream/address_list.h"
 #include "client/stream/cluster.h"
+#include "client/stream/database_paths.h"
 #include "sql_text.h"
 
 namespace lockstep::library {
 
 struct Database {
-  Database(std::string own_path, client::AddressList list, client::ClusterOptions options)
-      : path(std::move(own_path)), settings(std::move(list)), cluster(std::move(options)) {}
+  Database(const client::DatabasePath& configured, client::ClusterOptions options)
+      : entry(configured), cluster(std::move(options)) {}
 
-  const std::string path;
-  const client::AddressList settings;
+  const client::DatabasePath entry;
+  const std::string& path = entry.path;
+  const client::AddressList& settings = entry.addresses;
   client::Cluster cluster;
 
   // These need the lock of process.h.
-  std::string cluster_id;  // It is empty until the cluster has been found suitable.
+  std::string cluster_id;         // It is empty until the cluster has been found suitable.
+  std::string ready_cluster_id;   // That cluster is known to be past its -auto-restore.
+  std::string last_place;         // Where the path led at the last open.
+  std::string place_with_marker;  // Where the process has seen the marker, or "".
+  std::string last_refusal;       // It has been written to standard error.
   // For each name that has passed the check of the schema, whether the server has it too.
   std::map<Name, bool> checked_names;
 };

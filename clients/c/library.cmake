@@ -60,7 +60,26 @@ foreach(target lockstep_library_sqlite lockstep_library_client lockstep-library)
   endif()
 endforeach()
 
+# The preloaded library is loaded into programs that have no sanitizer, so it must need none.
+add_library(lockstep_preload MODULE clients/c/preload.c)
+set_target_properties(lockstep_preload PROPERTIES OUTPUT_NAME lockstep-preload UNITY_BUILD OFF
+                      LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib/lockstep)
+target_include_directories(lockstep_preload PRIVATE ${CMAKE_SOURCE_DIR}/src)
+target_compile_definitions(lockstep_preload PRIVATE _GNU_SOURCE)
+target_compile_options(lockstep_preload PRIVATE -fno-sanitize=all)
+target_link_options(lockstep_preload PRIVATE -fno-sanitize=all LINKER:-z,now,-z,defs)
+target_link_libraries(lockstep_preload PRIVATE ${CMAKE_DL_LIBS})
+add_dependencies(lockstep-library lockstep_preload)
+
+# Some drivers, such as those of .NET, load the library under the name without a version.
+set(built ${CMAKE_BINARY_DIR}/lib/lockstep)
+set(marker ${CMAKE_SOURCE_DIR}/clients/c/marker.db)
+add_custom_command(TARGET lockstep-library POST_BUILD VERBATIM
+  COMMAND ${CMAKE_COMMAND} -E create_symlink libsqlite3.so.0 ${built}/libsqlite3.so
+  COMMAND ${CMAKE_COMMAND} -E copy ${marker} ${built})
+
 cmake_path(GET CMAKE_INSTALL_BINDIR PARENT_PATH folder)
 cmake_path(APPEND folder lib lockstep)
-# It is optional, because ci/start builds only the server and the shell.
-install(TARGETS lockstep-library LIBRARY DESTINATION ${folder} COMPONENT server OPTIONAL)
+# They are optional, because ci/start builds only the server and the shell.
+install(TARGETS lockstep-library lockstep_preload LIBRARY DESTINATION ${folder} COMPONENT server OPTIONAL)
+install(FILES ${built}/libsqlite3.so ${built}/marker.db DESTINATION ${folder} COMPONENT server OPTIONAL)

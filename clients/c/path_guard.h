@@ -2,8 +2,11 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "database.h"
+#include "drop_guard.h"
+#include "marker_watch.h"
 #include "request.h"
 
 namespace lockstep::library {
@@ -22,12 +25,14 @@ class PathGuard {
 
  private:
   Verdict check_cluster();
+  Verdict check_marker(const client::Statement& statement);
+  [[nodiscard]] bool in_transaction() const;
 
   Database& database_;
   const client::Stream& stream_;
-  const client::CallOptions& options_;
   const Send send_;
-  bool is_checked_ = false;
+  std::optional<MarkerWatch> watch_;  // A path of LOCKSTEP_DATABASES has none.
+  DropGuard drops_;
 };
 
 }  // namespace lockstep::library

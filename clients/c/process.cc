@@ -2,7 +2,6 @@
 
 #include <openssl/ssl.h>
 #include <pthread.h>
-#include <sys/stat.h>
 
 #include <cstdio>
 #include <cstdlib>
@@ -11,6 +10,7 @@
 #include <optional>
 
 #include "client/stream/database_paths.h"
+#include "client/stream/path_directory.h"
 #include "client/stream/shared_lock.h"
 
 namespace lockstep::library {
@@ -21,10 +21,20 @@ std::string variable(const char* name) {
   return value != nullptr ? value : "";
 }
 
+Result<client::DatabasePaths> read_paths() {
+  TRY_ASSIGN(client::DatabasePaths paths,
+             client::parse_database_paths({.files = variable(client::kFilesVariable),
+                                           .databases = variable(client::kDatabasesVariable),
+                                           .aliases = variable(client::kAliasesVariable),
+                                           .local = variable(client::kLocalVariable)}));
+  for (client::DatabasePath& entry : paths.databases) entry.add_resolved_aliases();
+  return paths;
+}
+
 struct Process {
-  const bool is_configured = ::secure_getenv(client::kDatabasesVariable) != nullptr;
-  const Result<client::DatabasePaths> paths = client::parse_database_paths(
-      variable(client::kDatabasesVariable), variable(client::kLocalVariable));
+  const bool is_configured = ::secure_getenv(client::kFilesVariable) != nullptr ||
+                             ::secure_getenv(client::kDatabasesVariable) != nullptr;
+  const Result<client::DatabasePaths> paths = read_paths();
   const std::string password = variable("LOCKSTEP_PASSWORD");
   std::mutex mutex;
   std::map<std::string, Database> databases;  // By path, from their first use.
@@ -51,18 +61,13 @@ void start_child() {
   ::pthread_atfork([] { process().mutex.lock(); }, [] { process().mutex.unlock(); }, start_child);
 }
 
-bool is_same_file(const std::string& a, const std::string& b) {
-  struct stat first{};
-  struct stat second{};
-  return ::stat(a.c_str(), &first) == 0 && ::stat(b.c_str(), &second) == 0 &&
-         first.st_dev == second.st_dev && first.st_ino == second.st_ino;
-}
-
-Result<Database*> use_database(const client::DatabasePath& entry) {
+Result<Database*> use_database(const client::DatabasePath& entry, const std::string& place) {
   const auto lock = lock_process();
   auto& databases = process().databases;
-  if (const auto found = databases.find(entry.path); found != databases.end())
+  if (const auto found = databases.find(entry.path); found != databases.end()) {
+    found->second.last_place = place;
     return &found->second;
+  }
 #ifdef LOCKSTEP_OWN_OPENSSL
   // The system's configuration is meant for the system's OpenSSL, and may load modules of it.
   if (entry.addresses.uses_tls)
@@ -71,8 +76,9 @@ Result<Database*> use_database(const client::DatabasePath& entry) {
   TRY_ASSIGN(client::ClusterOptions options,
              client::cluster_options(entry.addresses, process().password));
   options.warn = warn;
-  return &databases.try_emplace(entry.path, entry.path, entry.addresses, std::move(options))
-              .first->second;
+  Database& database = databases.try_emplace(entry.path, entry, std::move(options)).first->second;
+  database.last_place = place;
+  return &database;
 }
 
 }  // namespace
@@ -92,12 +98,15 @@ bool is_configured() {
 Result<Database*> find_database(const std::string& path, bool is_read_only) {
   const auto& paths = process().paths;
   if (!paths)
-    return fail(Errc::invalid,
-                "LOCKSTEP_DATABASES or LOCKSTEP_LOCAL is malformed: " + paths.error().text);
+    return fail(
+        Errc::invalid,
+        "LOCKSTEP_FILES, LOCKSTEP_DATABASES, LOCKSTEP_ALIASES or LOCKSTEP_LOCAL is malformed: " +
+            paths.error().text);
   std::string listed;
   for (const client::DatabasePath& entry : paths->databases) {
-    TRY(client::prepare_directory(entry.path));
-    if (is_same_file(entry.path, path)) return use_database(entry);
+    const std::string place = entry.place_of(path);
+    if (!entry.is_file) TRY(client::prepare_directory(place.empty() ? entry.place() : place));
+    if (!place.empty()) return use_database(entry, place);
     listed += (listed.empty() ? "" : ", ") + entry.path;
   }
   if (is_read_only || paths->is_local(path)) return nullptr;

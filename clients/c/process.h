@@ -15,7 +15,7 @@ namespace lockstep::library {
 std::unique_lock<std::mutex> lock_process();
 std::unique_lock<std::mutex> try_lock_process();
 
-// LOCKSTEP_DATABASES was set when the library was loaded.
+// LOCKSTEP_FILES or LOCKSTEP_DATABASES was set when the library was loaded.
 bool is_configured();
 // Returns the database that an absolute path leads to, or null for a local file that may be opened.
 Result<Database*> find_database(const std::string& path, bool is_read_only);

@@ -78,6 +78,7 @@ struct AddressListParser {
     if (name == "password") return fail(Errc::invalid, kHasPassword);
     if (name == "foreign_keys" || name == "fk") return read_switch(setting, list.foreign_keys);
     if (name == "ignore_authorizer") return read_switch(setting, list.ignores_authorizer);
+    if (name == "disposable") return read_switch(setting, list.is_disposable);
     if (name == "timeout") return read_timeout(value, list.timeout);
     if (name == "node_timeout") return read_timeout(value, list.node_timeout);
     if (name == "tls") {
@@ -90,7 +91,7 @@ struct AddressListParser {
     if (file == nullptr && name != "user" && name != "server_functions")
       return fail(Errc::invalid,
                   "is unknown. The options are user, tls, ca_file, cert_file, key_file, timeout, "
-                  "node_timeout, foreign_keys, server_functions and ignore_authorizer");
+                  "node_timeout, foreign_keys, server_functions, ignore_authorizer and disposable");
     if (value.empty()) return fail(Errc::invalid, "needs a value");
     if (name == "user") return set_user(value);
     if (file != nullptr) {

@@ -23,6 +23,7 @@ struct AddressList {
   Duration node_timeout = seconds(3);
   bool foreign_keys = false;
   bool ignores_authorizer = false;
+  bool is_disposable = false;
   std::set<std::string> server_functions;  // In lower case.
 };
 

@@ -1,7 +1,9 @@
 // Which paths lead to a cluster, and which files may stay local. `lockstep run` passes this to the
-// library in two variables, whose entries are separated by semicolons or line breaks:
-//   LOCKSTEP_DATABASES=/srv/app/main.db=one:4001,two:4001,three:4001
-//   LOCKSTEP_LOCAL=/srv/app/cache.db;/tmp/*
+// library in variables, whose entries are separated by semicolons or line breaks:
+//   LOCKSTEP_FILES=/srv/1/main.db=one:4001,two:4001,three:4001
+//   LOCKSTEP_DATABASES=/srv/1/jobs.db=four:4001
+//   LOCKSTEP_ALIASES=/srv/1/main.db=/srv/current/main.db;/srv/1/main.db=/srv/shared/main.db
+//   LOCKSTEP_LOCAL=/srv/1/cache.db;/tmp/*
 #pragma once
 
 #include <string>
@@ -13,13 +15,27 @@
 
 namespace lockstep::client {
 
+inline constexpr char kFilesVariable[] = "LOCKSTEP_FILES";
 inline constexpr char kDatabasesVariable[] = "LOCKSTEP_DATABASES";
+inline constexpr char kAliasesVariable[] = "LOCKSTEP_ALIASES";
 inline constexpr char kLocalVariable[] = "LOCKSTEP_LOCAL";
 inline constexpr std::string_view kEntrySeparators = ";\n";
 
 struct DatabasePath {
-  std::string path;  // It is absolute.
+  // Ignores a name that it already has.
+  void add_alias(std::string name);
+  // Adds the places to which the names lead now, because a deploy may change their links.
+  void add_resolved_aliases();
+  // Returns where the first name whose folder still exists leads, or else `path`.
+  [[nodiscard]] std::string place() const;
+  // Returns where the name that leads to `opened` does, or "" if none does.
+  [[nodiscard]] std::string place_of(const std::string& opened) const;
+  [[nodiscard]] std::vector<std::string> names() const;
+
+  std::string path;  // It is absolute, and so are the aliases.
   AddressList addresses;
+  bool is_file = false;  // It is a marker file (marker.h), and not a directory.
+  std::vector<std::string> aliases = {};
 };
 
 struct DatabasePaths {
@@ -30,13 +46,19 @@ struct DatabasePaths {
   std::vector<std::string> local_patterns;
 };
 
-// Takes the values of the two variables, and reads no file.
-Result<DatabasePaths> parse_database_paths(std::string_view databases, std::string_view local);
+// The values of the variables.
+struct PathVariables {
+  std::string files = {};
+  std::string databases = {};
+  std::string aliases = {};  // An entry for an unknown path is ignored.
+  std::string local = {};
+};
 
-// Makes `path` a directory with one file that explains it, unless it already is one. Another SQLite
-// cannot open that, and reading, writing or deleting it as a file fails. A file in its place or
-// inside it is refused and left alone. Hidden files inside it are ignored.
-Status prepare_directory(const std::string& path);
+// Reads no file.
+Result<DatabasePaths> parse_database_paths(const PathVariables& variables);
+
+// This process belongs to the command of `lockstep-sim test`.
+bool is_under_simulator();
 
 std::unexpected<Error> same_cluster_error(const std::string& first, const std::string& second);
 

@@ -1,0 +1,121 @@
+#include "drop_guard.h"
+
+#include <array>
+#include <string_view>
+#include <utility>
+
+#include "client/stream/sql_tokens.h"
+
+namespace lockstep::library {
+namespace {
+
+// The first row is that of the table which an unqualified name means.
+constexpr char kTableSchemaQuery[] =
+    "SELECT 'temp' FROM sqlite_temp_master WHERE ?2 = '' AND type = 'table' AND "
+    "name = ?1 COLLATE NOCASE UNION ALL "
+    "SELECT 'main' FROM main.sqlite_master WHERE type = 'table' AND name = ?1 COLLATE NOCASE";
+
+// Takes the next token off `sql` only if it is one of `words`.
+bool take_keyword(std::string_view& sql, std::initializer_list<std::string_view> words) {
+  std::string_view rest = sql;
+  if (!client::is_one_of(client::next_token(rest), words)) return false;
+  sql = rest;
+  return true;
+}
+
+// A doubled quote splits a name into several tokens.
+std::string take_identifier(std::string_view& sql) {
+  const std::string_view first = client::next_token(sql);
+  std::string name = client::bare_name(first);
+  while (!first.empty() && std::string_view("\"'`").contains(first[0]) && sql.starts_with(first[0]))
+    name += first[0] + client::bare_name(client::next_token(sql));
+  return name;
+}
+
+TableName take_table_name(std::string_view& sql) {
+  std::string first = take_identifier(sql);
+  if (!take_keyword(sql, {"."})) return {"", std::move(first)};
+  return {std::move(first), take_identifier(sql)};
+}
+
+// Returns the table whose rows the statement inserts into another table, or "".
+std::string copied_table(const client::Statement& statement) {
+  std::string_view sql = statement.sql;
+  while (take_keyword(sql, {";"})) continue;
+  if (take_keyword(sql, {"create"})) {
+    take_keyword(sql, {"temp", "temporary"});
+    if (!take_keyword(sql, {"table"})) return {};
+  } else if (!statement.changes_rows || take_keyword(sql, {"update", "delete"})) {
+    return {};
+  }
+  std::string target;
+  bool selects = false;
+  int depth = 0;
+  for (auto token = client::next_token(sql); !token.empty(); token = client::next_token(sql)) {
+    depth += static_cast<int>(token == "(") - static_cast<int>(token == ")");
+    if (depth != 0) continue;
+    if (client::is_one_of(token, {"values", "update", "delete"})) break;
+    if (client::is_one_of(token, {"into"})) target = take_table_name(sql).table;
+    selects = selects || client::is_one_of(token, {"select"});
+    if (!selects || !client::is_one_of(token, {"from"})) continue;
+    std::string source = take_table_name(sql).table;
+    return source == target ? "" : source;
+  }
+  return {};
+}
+
+std::string quoted_name(std::string_view name) {
+  std::string quoted = "\"";
+  for (const char c : name) quoted.append(c == '"' ? 2 : 1, c);
+  return quoted + '"';
+}
+
+}  // namespace
+
+std::optional<TableName> dropped_table(const client::Statement& statement) {
+  if (statement.kind != client::Statement::Kind::write || statement.changes_rows)
+    return std::nullopt;
+  std::string_view sql = statement.sql;
+  while (take_keyword(sql, {";"})) continue;
+  if (!take_keyword(sql, {"drop"}) || !take_keyword(sql, {"table"})) return std::nullopt;
+  if (take_keyword(sql, {"if"})) take_keyword(sql, {"exists"});
+  return take_table_name(sql);
+}
+
+void DropGuard::before(const client::Statement& statement, bool in_transaction) {
+  const bool has_ended = has_copied_in_transaction_ && !in_transaction;
+  if (!has_ended && statement.kind != client::Statement::Kind::rollback_to) return;
+  copied_.clear();
+  has_copied_in_transaction_ = false;
+}
+
+void DropGuard::after(const client::Statement& statement, bool in_transaction) {
+  if (statement.kind != client::Statement::Kind::write) return;
+  if (std::string source = copied_table(statement); !source.empty()) {
+    copied_.insert(std::move(source));
+    has_copied_in_transaction_ = in_transaction;
+  } else if (const auto dropped = dropped_table(statement)) {
+    copied_.erase(dropped->table);
+  } else if (statement.changes_rows && !in_transaction) {
+    copied_.clear();
+  }
+}
+
+Verdict DropGuard::check(const TableName& name, const Send& send, Verdict refusal) const {
+  if ((!name.schema.empty() && name.schema != "main") || copied_.contains(name.table)) return {};
+  using Type = client::Value::Type;
+  Response found = send(client::Statement(
+      kTableSchemaQuery,
+      std::array{client::Value{Type::text, name.table}, client::Value{Type::text, name.schema}}));
+  if (!found.verdict.is_ok()) return found.verdict;
+  client::Row row;
+  const Result<bool> exists = found.result.rows.next(row);
+  if (!exists) return {SQLITE_ERROR, exists.error().text};
+  if (!*exists || row.front().bytes == "temp") return {};
+  const Response rows =
+      send(client::Statement("SELECT 1 FROM main." + quoted_name(name.table) + " LIMIT 1"));
+  if (!rows.verdict.is_ok()) return rows.verdict;
+  return rows.result.rows.width() == 0 ? Verdict{} : std::move(refusal);
+}
+
+}  // namespace lockstep::library
