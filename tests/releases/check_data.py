@@ -29,6 +29,7 @@ from support import (  # noqa: E402
     running, sha256, unpack, voters)
 from fixture import addresses_of, read_expected  # noqa: E402
 from harness import BIN, TIMEOUT, Failure  # noqa: E402
+from verdicts import WrongData  # noqa: E402
 
 NEW_ROW = "one more"
 # A check mostly waits for elections, so several run at once, unless they need the same address.
@@ -36,10 +37,6 @@ SLOTS = threading.Semaphore(8)
 ADDRESS_LOCKS = {}
 # A node with SQLite 3.46.1, which is the fallback, refuses change capture with these words.
 NO_CAPTURE = "reports wrong values for changed rows"
-
-
-class WrongData(Failure):
-    """A node serves data that differs from what the release stored."""
 
 
 def difference(expected, found):
@@ -111,11 +108,13 @@ def archive_has_new_row(binaries, scratch, cluster_id):
 def repeat(node, write):
     """Sends a write that is safe to repeat, and returns the first definite status and response."""
     status = response = None
+    # A key is tied to the bytes of its request, so a client's own request is stored as a string.
+    body = write["body"].encode() if isinstance(write["body"], str) else write["body"]
 
     def is_definite():
         nonlocal status, response
-        status, response = request(node, "POST", write.get("target", "/db/execute"),
-                                   write["body"], write["headers"])
+        status, response = request(node, "POST", write.get("target", "/db/execute"), body,
+                                   write["headers"])
         return status != 503 and not any(
             text in str(response) for text in ("leadership lost", "may or may not take effect"))
 
@@ -128,8 +127,9 @@ def compare_last_responses(node, requests):
     for expected in requests:
         status, response = repeat(node, expected)
         if status != expected["status"] or expected["contains"] not in json.dumps(response):
-            raise Failure(f"it is not true that {expected['about']}: expected {expected['status']} "
-                          f"with '{expected['contains']}', found {status} {str(response)[:200]}")
+            raise WrongData(f"it is not true that {expected['about']}: expected "
+                            f"{expected['status']} with '{expected['contains']}', found {status} "
+                            f"{str(response)[:200]}")
 
 
 def compare_commands(binaries, scratch, commands):
@@ -146,9 +146,9 @@ def compare_commands(binaries, scratch, commands):
             if done.returncode == expected["exit_code"] and expected["contains"] in output:
                 break
             if time.monotonic() >= deadline:
-                raise Failure(f"{problem}: {' '.join(expected['command'])} should exit with "
-                              f"{expected['exit_code']} and print '{expected['contains']}', but "
-                              f"exited with {done.returncode}: {output.strip()[-300:]}")
+                raise WrongData(f"{problem}: {' '.join(expected['command'])} should exit with "
+                                f"{expected['exit_code']} and print '{expected['contains']}', but "
+                                f"exited with {done.returncode}: {output.strip()[-300:]}")
             time.sleep(0.2)
 
 
@@ -159,12 +159,12 @@ def verify_nodes(nodes, expected):
         nodes[0].wait_until(lambda: request(nodes[0], "GET", f"/status?key={key}")[1] == value,
                             f"{key} to be {value}")
     if text := difference(expected["voters"], voters(nodes[0])):
-        raise Failure(f"membership: {text}")
+        raise WrongData(f"membership: {text}")
     # A write with an idempotency key returns its first result and changes nothing. A write that
     # violated a constraint still does.
     for write in expected["repeated_writes"]:
         if text := difference(write["answer"], repeat(nodes[0], write)[1]):
-            raise Failure(f"repeating {write['body']}: {text}")
+            raise WrongData(f"repeating {write['body']}: {text}")
     response = request(nodes[-1], "POST", "/db/execute", [["INSERT INTO later VALUES(?)", NEW_ROW]])
     for node in nodes:
         node.wait_until(lambda: rows(node, "SELECT * FROM later") == [[NEW_ROW]],
@@ -216,7 +216,7 @@ def check(binaries, fixture, previous):
                 raise
         after = contents(scratch)
         if changed := [path.name for path, data in before.items() if after.get(path) != data]:
-            raise Failure(f"the refused start changed {', '.join(changed)}")
+            raise WrongData(f"the refused start changed {', '.join(changed)}")
         if previous is None:
             return "asks for the migration step"
         run_migration_step(previous, scratch, expected["flags"])

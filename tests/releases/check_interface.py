@@ -2,8 +2,9 @@
 """Checks that the programs still offer the public interface of every earlier release.
 
 Each line of a list in RELEASE/surface/ names a flag, route, header, JSON key, metric, error or exit
-code, script, SQL function or part of a client's API that must still exist. The exit code is 1 if
-one is missing. A list that needs a missing tool is skipped, which with CI=true is a failure.
+code, script, SQL function, form of a value or part of a client's API that must still exist. The
+exit code is 1 if one is missing. A list that needs a missing tool or a newer SQLite is skipped,
+which with CI=true is a failure.
 """
 import argparse
 import os
@@ -19,8 +20,10 @@ from observe_commands import (  # noqa: E402
 from observe_features import observe_features  # noqa: E402
 from observe_headers import ORIGIN, observe_headers  # noqa: E402
 from observe_http import observe_http  # noqa: E402
+from observe_library import observe_library, older_sqlite  # noqa: E402
 from observe_recovery import SEALED_FLAGS, observe_recovery, write_sealed_files  # noqa: E402
 from observe_sql import observe_functions, observe_transactions  # noqa: E402
+from observe_values import observe_values  # noqa: E402
 from support import RELEASES, running  # noqa: E402
 from harness import BIN, ROOT, Failure  # noqa: E402
 
@@ -49,6 +52,9 @@ def observe(binaries, skipped):
             observe_functions(node, lists)
             observe_recovery(node, scratch, lists)
             observe_clients(node, scratch, lists, skipped)
+        with running(binaries, scratch, {"plain-node": []}) as (node,):
+            observe_values(node, scratch, lists)
+            observe_library(node, scratch, lists)
     observe_simulator_control(binaries, lists)
     return lists
 
@@ -58,7 +64,7 @@ def main():
     parser.add_argument("--bin", type=Path, default=BIN)
     parser.add_argument("--releases", type=Path, default=RELEASES)
     options = parser.parse_args()
-    skipped = missing_tools()
+    skipped = missing_tools() | older_sqlite(options.bin.resolve())
     for name, why in skipped.items():
         if os.environ.get("CI") == "true":
             sys.exit(f"FAILED: {name}.txt: {why}. With CI=true, a list may not be skipped.")

@@ -17,6 +17,7 @@ sys.dont_write_bytecode = True
 from check_data import run_migration_step  # noqa: E402
 from support import NeedsMigrationStep, request, rows, running  # noqa: E402
 from harness import ROOT, Failure, free_address  # noqa: E402
+from verdicts import WrongData  # noqa: E402
 
 WRITERS = 8
 
@@ -63,12 +64,12 @@ def verify(binaries, scratch, flags, acknowledged):
     with running(binaries, scratch, flags) as nodes:
         first = rows(nodes[0], "SELECT * FROM t", "linearizable")
         if lost := acknowledged - {row[0] for row in first}:
-            raise Failure(f"{len(lost)} acknowledged rows are lost")
+            raise WrongData(f"{len(lost)} acknowledged rows are lost")
         for node in nodes:
             if rows(node, "SELECT * FROM t", "none") != first:
-                raise Failure(f"{node.name} has other rows than {nodes[0].name}")
+                raise WrongData(f"{node.name} has other rows than {nodes[0].name}")
             if rows(node, "SELECT n FROM total", "none") != [[len(first)]]:
-                raise Failure(f"{node.name} has a part of a transaction")
+                raise WrongData(f"{node.name} has a part of a transaction")
 
 
 def check(binaries, previous, size, seconds):

@@ -17,7 +17,7 @@ PROGRAMS = ["lockstepd", "lockstep", "lockstep-sim", "lockstep-check", "lockstep
             "lockstep-chaos"]
 SUBCOMMANDS = ["lockstepd import", "lockstepd restore", "lockstep certs", "lockstep restore",
                "lockstep-sim serve", "lockstep-sim test", "lockstep import",
-               "lockstep restore --cluster NODE", "lockstep-sim merge"]
+               "lockstep restore --cluster NODE", "lockstep-sim merge", "lockstep run"]
 HELPS = [f"{command} -h" for command in PROGRAMS + SUBCOMMANDS]
 VERSIONS = [f"{program} -version" for program in PROGRAMS]
 HISTORY = """{:process 0 :type :invoke :f :write :value 1} {:process 0 :type :ok :f :write :value 1}
@@ -106,6 +106,8 @@ COMMANDS = [
     "lockstep-sim test --seeds 1..30 --faults none --database start.sql --json -- python3 race.py",
     *(f"lockstep-sim test --seed 1 {options} -- python3 race.py calm" for options in [
         "--faults none --order serial --database start.sql --check true",
+        "--faults none --test-retries --database start.sql --check true",
+        "--faults abort_transaction@1 --database start.sql --check true",
         "--faults none --order arrival --database start.sql --check false",
         "--faults all,lose_response,lose_request,kill_in_request,kill_leader,kill_follower,"
         "partition,stale_read,delay_request,delay_response,pause_client,kill_app_before,"

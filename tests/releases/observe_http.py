@@ -43,7 +43,7 @@ REQUESTS = [
     *(("GET", f"/top?sort={figure}", None) for figure in [
         "calls", "time", "writer", "idle", "rows", "full_scans", "scan_steps", "pages", "conflicts",
         "nonsense"]),
-    ("DELETE", "/top", None), ("DELETE", "/top?noleader", None),
+    ("DELETE", "/top", None), ("DELETE", "/top?noleader", None), ("GET", "/v1", None),
 ]
 OWN_LISTS = {"/status": "status-keys", "/debug/vars": "debug-vars-keys"}
 # The values of these labels do not depend on what the node has done, so they are listed too.

@@ -13,6 +13,16 @@ PARIS = "'Paris;;;CET-1CEST,M3.5.0,M10.5.0/3'"
 ZONES = ["NULL", "'UTC+05:30'", "'-0800'", PARIS, "'Moved;0,7200;pxqqo0B;'"]
 DATE_UNITS = ["year", "quarter", "month", "week", "day"]
 TIME_UNITS = ["hour", "minute", "second"]
+VECTOR_KINDS = ["", "32", "64", "1bit", "8", "16", "b16"]
+
+
+def vector_calls(kind):
+    first, second = f"vector{kind}('[1, -2, 0.1]')", f"vector{kind}('[0.3, 5, 7]')"
+    distances = ["cos"] if kind == "1bit" else ["cos", "l2"]
+    return [f"hex({first})", f"vector_extract({first})", f"hex(vector32({first}))",
+            *(f"vector_distance_{name}({first}, {second})" for name in distances)]
+
+
 # An index can hold the result of a function, so the results are listed too.
 CALLS = [
     "lpad('Zoë', 6, 'ab')", "lpad('Zoë', 2, 'a')", "rpad('Zoë', 6, 'ab')", "rpad('Zoë', -1, 'a')",
@@ -41,6 +51,8 @@ CALLS = [
     "django_time_diff('01:30:45.5', '23:00:00')",
     *(f"django_format_dtdelta('{sign}', {MOMENT}, 86400000001)" for sign in "+-"),
     *(f"django_format_dtdelta('{sign}', 3000000, 4)" for sign in "*/"),
+    "vector_distance_cos('[0, 0]', '[1, 2]')",
+    *(call for kind in VECTOR_KINDS for call in vector_calls(kind)),
 ]
 
 

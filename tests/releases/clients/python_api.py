@@ -60,6 +60,8 @@ def members(name, kind):
     for base in kind.__mro__[1:-1]:
         if not base.__name__.startswith("_") and (is_ours(base) or base.__module__ == "builtins"):
             print(f"{name} is a {base.__name__}")
+        elif base.__module__ == "sqlite3":
+            print(f"{name} is a sqlite3.{base.__name__}")
     if issubclass(kind, BaseException):
         names = {key for base in kind.__mro__ if is_ours(base) for key in vars(base)}
     else:
@@ -200,8 +202,8 @@ def sqlalchemy_aio():
                 return connection.dialect.name, await connection.scalar(text("SELECT 1"))
         finally:
             await engine.dispose()
-    for options in "", "?read_level=session&isolation_level=READ_COMMITTED":
-        url = f"lockstep+aio://{NODE}/{options}"
+    for url in (f"lockstep://{NODE}/", f"lockstep+aio://{NODE}/",
+                f"lockstep+aio://{NODE}/?read_level=session&isolation_level=READ_COMMITTED"):
         attempt(url, lambda: asyncio.run(query(url)))
 
 
