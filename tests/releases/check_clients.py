@@ -16,25 +16,25 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import tomllib
 from pathlib import Path
 
 sys.dont_write_bytecode = True
+from corrections import corrected  # noqa: E402
 from observe_clients import python_with  # noqa: E402
 from support import RELEASES  # noqa: E402
 from harness import BIN, ROOT, TIMEOUT, Failure, Node  # noqa: E402
 from requirements import go_problem, report_skip  # noqa: E402
+from verdicts import WrongData  # noqa: E402
 
 SCENARIOS, TABLE = ROOT / "tests/e2e/clients/scenarios", "scenarios.toml"
 sys.path.append(str(SCENARIOS))
 from adapters import PACKAGE, TSCONFIG  # noqa: E402
 from table import CLIENTS, REFERENCE, read_table  # noqa: E402
 
-# The C++ client is a part of our own programs, and has no public interface. The tables of
-# releases up to 0.5.0 do not say where the SQLite library differs.
+# The C++ client is a part of our own programs, and has no public interface. check_programs.py
+# runs the SQLite library, with the release's own adapter.
 RELEASED_CLIENTS = [client for client in CLIENTS if client not in ("cpp", "library")]
 PYTHON_MODULES = "sqlalchemy, alembic, greenlet, django"
-CORRECTION_KEYS = {"file", "was", "now", "reason"}
 
 
 def run(*command, cwd=None, **variables):
@@ -47,22 +47,6 @@ def run(*command, cwd=None, **variables):
         raise Failure(f"{' '.join(map(str, command))[:300]} exited with {done.returncode}:\n"
                       f"{done.stdout}{done.stderr}")
     return done.stdout
-
-
-def corrected(file):
-    """Returns the text of `file` with its wrong expectations replaced."""
-    text, marks = file.read_text(), file.with_name("corrections.toml")
-    for mark in tomllib.loads(marks.read_text())["correction"] if marks.exists() else []:
-        if mark.keys() != CORRECTION_KEYS or not mark["reason"] or not (
-                file.with_name(mark["file"]).is_file()):
-            raise Failure(f"{marks}: each correction needs the keys {sorted(CORRECTION_KEYS)}, "
-                          f"with a reason and the name of a file in that folder, but one is {mark}")
-        if mark["file"] == file.name:
-            if (count := text.count(mark["was"])) != 1:
-                raise Failure(f"{marks}: {mark['was']!r} must occur once in {file.name}, but "
-                              f"occurs {count} times")
-            text = text.replace(mark["was"], mark["now"])
-    return text
 
 
 def program_of(expected):
@@ -126,7 +110,7 @@ def check_program(command, expected, binaries, scratch):
     finally:
         node.kill()
     if found != expected:
-        raise Failure("its output differs:\n" + "".join(difflib.unified_diff(
+        raise WrongData("its output differs:\n" + "".join(difflib.unified_diff(
             expected.splitlines(True), found.splitlines(True), "expected", "found", n=0)))
     return f"{len(found.splitlines())} results are as expected"
 

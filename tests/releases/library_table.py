@@ -1,0 +1,73 @@
+"""Runs a release's table of scenarios with today's SQLite library.
+
+The table, the code that reads it and judges the replies, and the program that calls the library
+are the release's own. Only the nodes and their faults come from tests/e2e/clients/scenarios.
+"""
+import runpy
+import sys
+import tempfile
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from pathlib import Path
+
+from corrections import corrected
+from harness import ROOT, TIMEOUT, Failure
+from verdicts import WrongData
+
+sys.path.append(str(ROOT / "tests/e2e/clients/scenarios"))
+from adapters import Adapter  # noqa: E402
+from nodes import Nodes  # noqa: E402
+from runner import Runner  # noqa: E402
+
+CLIENT, TABLE = "library", "clients/scenarios.toml"
+
+
+def problem_of(scenario, runner):
+    place = "the start"
+    try:
+        for step in scenario.steps_of(CLIENT):
+            place = step.line
+            if not step.accepts(reply := runner.run(step.action)):
+                raise WrongData(f"got {reply}")
+        place = "the end"
+        runner.check_end()
+    except Exception as error:
+        return f"{scenario.name}: at {place!r}: {error}"
+    return None
+
+
+def problems_of(scenarios, schema, command, folder):
+    """All of `scenarios` have the same number of nodes."""
+    folder.mkdir()
+    adapter, problems = Adapter([*command, folder / "app.db"], TIMEOUT), [None]
+    with closing(Nodes(folder, scenarios[0].nodes, schema, TIMEOUT)) as nodes:
+        try:
+            for scenario in scenarios:
+                nodes.reset(after_failure=bool(problems[-1]))
+                with closing(Runner(adapter, nodes, scenario.verbs_of(CLIENT), TIMEOUT)) as runner:
+                    problems.append(problem_of(scenario, runner))
+                if problems[-1]:
+                    adapter.kill()
+        finally:
+            adapter.kill()
+    return list(filter(None, problems))
+
+
+def check_table(table, binaries):
+    """`binaries` must be the harness's BIN, from which the nodes start."""
+    own = table.parents[1] / "library"
+    # Other builds of Python than the system's may have SQLite linked in.
+    command = ["/usr/bin/python3", "-SB", own / "library_adapter.py", binaries / "lockstep"]
+    with tempfile.TemporaryDirectory(prefix="lockstep-programs.") as name:
+        scratch = Path(name)
+        (scratch / table.name).write_text(corrected(table))
+        schema, scenarios, _ = runpy.run_path(own / "table.py")["read_table"](scratch / table.name)
+        scenarios = [each for each in scenarios if CLIENT not in each.skips]
+        with ThreadPoolExecutor() as pool:
+            jobs = [pool.submit(problems_of, [each for each in scenarios if each.nodes == size],
+                                schema, command, scratch / f"nodes{size}")
+                    for size in {each.nodes for each in scenarios}]
+    if problems := [problem for job in jobs for problem in job.result()]:
+        raise Failure("\n    ".join([f"{len(problems)} of {len(scenarios)} scenarios differ",
+                                     *problems]))
+    return f"{len(scenarios)} scenarios pass with the library"
