@@ -113,7 +113,7 @@ class HttpConnection::Exchange {
       return POLLIN;
     }
     const short wanted = static_cast<short>(unsent_.empty() ? also_ : also_ | POLLOUT);
-    auto ready = wait_for(link_.descriptor(), wanted, patience);
+    auto ready = link_.socket().wait(wanted, patience);
     if (!ready) return broken(ready.error().text);
     return ready;
   }
@@ -122,6 +122,7 @@ class HttpConnection::Exchange {
     if (!gives_up_at_) {
       auto ready = wait(patience);
       if (ready || patience.after_stop == Duration{} || !is_readable(patience.stop)) return ready;
+      if (!link_.socket().is_current()) return ready;
       gives_up_at_ = std::chrono::steady_clock::now() + patience.after_stop;
       if (patience.closes_at_stop) (void)::shutdown(link_.descriptor(), SHUT_WR);
     }

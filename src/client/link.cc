@@ -37,7 +37,7 @@ Status Link::shake_hands(const Patience& patience) {
     TRY_ASSIGN(const Moved moved, judge(channel_->handshake()));
     if (moved.ended) return fail(Errc::io, "the server closed the connection");
     if (moved.wants == 0) return {};
-    TRY(wait_for(descriptor(), moved.wants, patience));
+    TRY(socket_.wait(moved.wants, patience));
   }
 }
 
@@ -96,6 +96,7 @@ Result<std::string> Link::receive_some(const Patience& patience) {
 
 // Over TLS bytes may have come that are nobody's answer: tickets for the next connection.
 bool Link::is_quiet() {
+  if (!socket_.is_current()) return false;
   char byte = 0;
   if (channel_) return channel_->read({&byte, 1}).state == tls::Channel::State::wants_read;
   const ssize_t got = ::recv(descriptor(), &byte, 1, MSG_PEEK | MSG_DONTWAIT);

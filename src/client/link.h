@@ -24,6 +24,7 @@ class Link {
                            std::shared_ptr<const tls::Context> context = nullptr);
 
   [[nodiscard]] int descriptor() const { return socket_.descriptor(); }
+  [[nodiscard]] const Socket& socket() const { return socket_; }
 
   struct Moved {
     std::size_t bytes = 0;

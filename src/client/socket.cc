@@ -4,7 +4,6 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -13,6 +12,8 @@
 #include <limits>
 #include <memory>
 #include <string>
+
+#include "client/waiter.h"
 
 namespace lockstep::client {
 namespace {
@@ -27,7 +28,9 @@ int poll_limit(Duration silence) {
 int poll_through_signals(std::array<pollfd, 2>& entries, Duration silence) {
   const auto start = std::chrono::steady_clock::now();
   for (Duration left = silence;;) {
-    const int found = ::poll(entries.data(), entries.size(), poll_limit(left));
+    Waiter* const waiter = Waiter::current();
+    const int found = waiter != nullptr ? waiter->poll(entries, poll_limit(left))
+                                        : ::poll(entries.data(), entries.size(), poll_limit(left));
     if (found >= 0 || errno != EINTR) return found;
     if (silence <= Duration{}) continue;
     left = silence - (std::chrono::steady_clock::now() - start);
@@ -39,7 +42,7 @@ int poll_through_signals(std::array<pollfd, 2>& entries, Duration silence) {
 Status connect_one(const Socket& socket, const addrinfo& place, const Patience& patience) {
   if (::connect(socket.descriptor(), place.ai_addr, place.ai_addrlen) == 0) return {};
   if (errno != EINPROGRESS) return fail(Errc::refused, std::strerror(errno));
-  const auto ready = wait_for(socket.descriptor(), POLLOUT, patience);
+  const auto ready = socket.wait(POLLOUT, patience);
   if (!ready) return fail(Errc::refused, ready.error().text);
   int error = 0;
   socklen_t size = sizeof error;
@@ -50,8 +53,13 @@ Status connect_one(const Socket& socket, const addrinfo& place, const Patience& 
 
 }  // namespace
 
-Socket::~Socket() {
-  if (descriptor_ >= 0) ::close(descriptor_);
+Result<short> Socket::wait(short events, const Patience& patience) const {
+  Waiter* const waiter = Waiter::current();
+  if (waiter != nullptr) waiter->sockets.push_back(descriptor_.id());
+  Result<short> ready = wait_for(descriptor(), events, patience);
+  if (waiter != nullptr) waiter->sockets.pop_back();
+  if (!is_current()) return fail(Errc::io, "the program closed the socket");
+  return ready;
 }
 
 Result<short> wait_for(int descriptor, short events, const Patience& patience) {

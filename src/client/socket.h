@@ -3,11 +3,11 @@
 #pragma once
 
 #include <functional>
-#include <utility>
 
 #include "base/host_port.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "client/descriptor.h"
 
 namespace lockstep::client {
 
@@ -27,17 +27,15 @@ struct Patience {
 class Socket {
  public:
   explicit Socket(int descriptor) : descriptor_(descriptor) {}
-  Socket(Socket&& other) noexcept : descriptor_(std::exchange(other.descriptor_, -1)) {}
-  Socket& operator=(Socket&& other) noexcept {
-    std::swap(descriptor_, other.descriptor_);
-    return *this;
-  }
-  ~Socket();
 
-  [[nodiscard]] int descriptor() const { return descriptor_; }
+  [[nodiscard]] int descriptor() const { return descriptor_.number(); }
+  // False once the host program has closed the descriptor.
+  [[nodiscard]] bool is_current() const { return descriptor_.is_current(); }
+  // Works like wait_for(). Errc::io: the host program has closed the descriptor meanwhile.
+  [[nodiscard]] Result<short> wait(short events, const Patience& patience) const;
 
  private:
-  int descriptor_;
+  Descriptor descriptor_;
 };
 
 // Tries each address of the name, IPv4 first, as servers bind names. Errc::refused: nobody is

@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "client/waiter.h"
+
 namespace lockstep::client {
 namespace {
 
@@ -43,6 +45,13 @@ bool blames_node(const Reply& reply) {
          reply.reason != kKeyExpired;
 }
 
+Reply noted(Reply reply) {
+  Waiter* const waiter = Waiter::current();
+  if (waiter != nullptr && (reply.is_unsettled() || reply.is_stream_lost || blames_node(reply)))
+    waiter->note_failed_attempt(reply.message);
+  return reply;
+}
+
 }  // namespace
 
 Call::Call(Cluster& cluster, const CallOptions& options, std::string known_cluster_id)
@@ -73,8 +82,8 @@ Reply Call::attempt_briefly(const Pipeline& request) {
 Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) {
   const Result<std::size_t> chosen = cluster_.choose(node);
   if (!chosen)
-    return {chosen.error().code == Errc::diverged ? "WRONG_CLUSTER" : "UNAVAILABLE",
-            chosen.error().text};
+    return noted({chosen.error().code == Errc::diverged ? "WRONG_CLUSTER" : "UNAVAILABLE",
+                  chosen.error().text});
   node = *chosen;
   const std::string current = cluster_.id();
   if (cluster_id.empty()) cluster_id = current;
@@ -85,7 +94,7 @@ Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) 
     reply.message += cluster_.describe_strangers();
     node.reset();
   }
-  return reply;
+  return noted(std::move(reply));
 }
 
 Reply Call::post(const Pipeline& request, const std::string& key, Mode mode) {

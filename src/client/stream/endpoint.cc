@@ -5,12 +5,14 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
 #include "base/base64.h"
 #include "client/stream/shared_lock.h"
+#include "client/waiter.h"
 
 namespace lockstep::client {
 namespace {
@@ -41,6 +43,30 @@ void note_silence(Patience& patience, bool& is_silence) {
     is_silence = !waits || !waits();
     return !is_silence;
   };
+}
+
+std::unexpected<NetworkError> noted(NetworkError error) {
+  if (Waiter* const waiter = Waiter::current()) waiter->note_network_error(error.cause.text);
+  return std::unexpected(std::move(error));
+}
+
+// A node sends none of its headers with status 401, or if it refuses a request unread.
+void note_answer(const Answer& answer, const HostPort& address) {
+  Waiter* const waiter = Waiter::current();
+  if (waiter == nullptr) return;
+  const auto is_ours = [](const auto& header) { return header.first.starts_with("x-lockstep-"); };
+  if (answer.status == 401 || answer.status == 413 || std::ranges::any_of(answer.headers, is_ours))
+    return waiter->note_response();
+  waiter->note_network_error(to_string(address) + " responded with status " +
+                             std::to_string(answer.status) + ", and not as a Lockstep node");
+}
+
+void note_probe(const HostPort& address) {
+  if (Waiter* const waiter = Waiter::current()) waiter->note_probe(address);
+}
+
+void note_statements() {
+  if (Waiter* const waiter = Waiter::current()) waiter->note_statements();
 }
 
 }  // namespace
@@ -86,8 +112,9 @@ Endpoint::Opened Endpoint::connect() {
   bool is_silence = false;
   Patience patience{options_.node_timeout};
   note_silence(patience, is_silence);
+  note_probe(address_);
   auto opened = HttpConnection::open(address_, patience, options_.tls);
-  if (!opened) return std::unexpected(NetworkError{opened.error(), false, is_silence});
+  if (!opened) return noted({opened.error(), false, is_silence});
   turn_on_keepalive(opened->descriptor());
   return Channel{*std::move(opened), ""};
 }
@@ -117,13 +144,15 @@ Endpoint::Exchanged Endpoint::exchange(Channel& channel, Request request, Patien
   note_silence(patience, is_silence);
   auto answer = channel.connection.exchange(request, patience, receiver);
   if (answer) {
+    note_answer(*answer, address_);
     channel.token = header_of(*answer, "x-lockstep-node");
     return *std::move(answer);
   }
   if (is_silence) close_idle(channel.token);
-  if (answer.error().code != Errc::no_space)
-    answer.error().text.insert(0, "no response from " + to_string(address_) + ": ");
-  return std::unexpected(NetworkError{answer.error(), true, is_silence});
+  if (answer.error().code == Errc::no_space)
+    return std::unexpected(NetworkError{answer.error(), true, is_silence});
+  answer.error().text.insert(0, "no response from " + to_string(address_) + ": ");
+  return noted({answer.error(), true, is_silence});
 }
 
 Endpoint::Exchanged Endpoint::ask_briefly(Request request, const Receiver& receiver) {
@@ -131,6 +160,7 @@ Endpoint::Exchanged Endpoint::ask_briefly(Request request, const Receiver& recei
   if (!channel) {
     TRY_ASSIGN(channel, connect());
   }
+  note_probe(address_);
   auto answer = exchange(*channel, std::move(request), {options_.node_timeout}, receiver);
   keep(*std::move(channel));
   return answer;
@@ -153,6 +183,7 @@ Endpoint::Exchanged Endpoint::ask(Request request, const Waiting& waiting, bool 
       .waits_longer = [&] { return !waiting.silence && is_alive(channel->token, denials); },
       .after_stop = is_shielded ? kShieldedWait : options_.node_timeout / 3,
       .closes_at_stop = !is_shielded};
+  note_statements();
   auto answer = exchange(*channel, std::move(request), patience, receiver);
   keep(*std::move(channel));
   return answer;
@@ -163,6 +194,7 @@ bool Endpoint::is_alive(const std::string& token, int& denials) {
   Request request{.target = "/health"};
   if (!token.empty()) request.headers.emplace_back("X-Lockstep-Node", token);
   const Exchanged health = ask_briefly(std::move(request));
+  note_statements();
   // A stopping node refuses connections while it finishes its requests.
   if (!health) return health.error().cause.text.ends_with(std::strerror(ECONNREFUSED));
   denials = header_of(*health, "x-lockstep-node-reachable") == "false" ? denials + 1 : 0;

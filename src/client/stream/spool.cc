@@ -1,6 +1,7 @@
 #include "client/stream/spool.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -26,7 +27,8 @@ std::unexpected<Error> cannot_spool(int error) {
 }  // namespace
 
 Spool::File::~File() {
-  if (descriptor >= 0) ::close(descriptor);
+  descriptor = {};
+  if (pin != nullptr) ::munmap(pin, 1);
 }
 
 // A value is stored as its type, its length and its bytes.
@@ -50,12 +52,16 @@ Status Spool::write_block() {
   if (!file_) {
     file_ = std::make_unique<File>();
     std::string name = temporary_folder() + "/lockstep-rows.XXXXXX";
-    file_->descriptor = ::mkostemp(name.data(), O_CLOEXEC);
-    if (file_->descriptor < 0) return cannot_spool(errno);
+    const int made = ::mkostemp(name.data(), O_CLOEXEC);
+    if (made < 0) return cannot_spool(errno);
     (void)::unlink(name.c_str());
+    file_->descriptor = Descriptor(made);
+    void* const pin = ::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE, file_->descriptor.number(), 0);
+    if (pin != MAP_FAILED) file_->pin = pin;
   }
+  if (!file_->descriptor.is_current()) return cannot_spool(EBADF);
   for (std::string_view rest = tail_; !rest.empty();) {
-    const ssize_t written = ::write(file_->descriptor, rest.data(), rest.size());
+    const ssize_t written = ::write(file_->descriptor.number(), rest.data(), rest.size());
     if (written < 0 && errno != EINTR) return cannot_spool(errno);
     if (written > 0) rest.remove_prefix(static_cast<std::size_t>(written));
   }
@@ -69,9 +75,13 @@ Status Spool::read_block() {
     block_ = std::exchange(tail_, {});
     return {};
   }
+  if (!file_->descriptor.is_current())
+    return fail(Errc::io,
+                "the program has closed the descriptor of the file that holds a large result. Read "
+                "all rows before closing descriptors");
   std::string block(file_->block_sizes[file_->blocks_read], '\0');
   for (std::size_t filled = 0; filled < block.size();) {
-    const ssize_t got = ::pread(file_->descriptor, &block[filled], block.size() - filled,
+    const ssize_t got = ::pread(file_->descriptor.number(), &block[filled], block.size() - filled,
                                 static_cast<off_t>(file_->bytes_read + filled));
     if (got == 0 || (got < 0 && errno != EINTR))
       return fail(Errc::io, "cannot read a large result back from " + temporary_folder() + ": " +

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "base/result.h"
+#include "client/descriptor.h"
 #include "client/stream/value.h"
 
 namespace lockstep::client {
@@ -28,7 +29,10 @@ class Spool {
  private:
   struct File {
     ~File();
-    int descriptor = -1;
+    Descriptor descriptor;
+    // This mapping keeps the inode in use if the program closes the descriptor. Otherwise the
+    // program's next file could get both the same descriptor and the same inode.
+    void* pin = nullptr;
     std::vector<std::size_t> block_sizes;  // A block holds whole rows.
     std::size_t blocks_read = 0;
     std::size_t bytes_read = 0;

@@ -76,6 +76,11 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
       if (outcome) ++done;
       continue;
     }
+    if (first.kind == Statement::Kind::describe && is_open_ && !has_snapshot_ && !has_objects()) {
+      outcome = describe_apart(first, receiver, options);
+      if (outcome) ++done;
+      continue;
+    }
     const std::size_t size = batch_size(statements.subspan(done));
     Batch batch{statements.subspan(done, size), receiver};
     outcome = run_batch(batch, options);
@@ -137,6 +142,14 @@ std::optional<Outcome> Stream::run_locally(const Statement& statement) {
   return refusal;
 }
 
+// In the transaction itself, a description would open the snapshot before the first read.
+Outcome Stream::describe_apart(const Statement& statement, const Receiver& receiver,
+                               const CallOptions& options) {
+  Stream other(cluster_);
+  for (const Statement& each : pragmas_) other.set_later(each);
+  return other.run(statement, receiver, options);
+}
+
 Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
   using Kind = Statement::Kind;
   const Kind first = batch.rest.front().kind;
@@ -150,9 +163,13 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
     batch.commits = (first == Kind::commit && !ends_snapshot) ||
                     (first == Kind::release && began_with_savepoint_);
   } else {
+    has_snapshot_ = unsent_begin_ && unsent_begin_->kind != Kind::begin_deferred;
     began_with_savepoint_ = first == Kind::savepoint && !unsent_begin_;
     batch.commits = !unsent_begin_ && (first == Kind::read || first == Kind::write);
   }
+  has_snapshot_ |= std::ranges::any_of(batch.rest, [](const Statement& each) {
+    return each.kind == Kind::read || each.kind == Kind::write || each.kind == Kind::begin;
+  });
   if (record_ && (ends_snapshot || record_->is_stale() || !batch.rest.front().is_recordable ||
                   (batch.commits && record_->has_only_locked())))
     record_.reset();
@@ -234,6 +251,15 @@ void Stream::rollback() {
   unsent_begin_.reset();
   failure_.reset();
   record_.reset();
+}
+
+void Stream::abandon() {
+  check_process();
+  // If the lost request has left a transaction open, the server ends it when it sees the old baton.
+  is_open_ = baton_.has_value();
+  end_on_server(true);
+  replace();
+  rollback();
 }
 
 void Stream::close(Pragmas pragmas) {

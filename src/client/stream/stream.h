@@ -63,7 +63,7 @@ class Stream {
               const CallOptions& options = {});
   Outcome run(const Statement& statement, const Receiver& receiver = {},
               const CallOptions& options = {});
-  // Compiles a statement with the current schema, and does not run it.
+  // Compiles a statement with the current schema, and does not run it. This opens no snapshot.
   Outcome describe(std::string sql, StatementResult& description, const CallOptions& options = {});
   // These two save a request, because the statement goes with the next one, which also reports its
   // error. Precondition: the stream is idle.
@@ -73,10 +73,15 @@ class Stream {
   void rollback();
   // Rolls back, and drops the TEMP objects and counters. A later call starts with `pragmas`.
   void close(Pragmas pragmas = {});
+  // Gives the server's stream up, with its transaction and TEMP objects. Unlike after close(), the
+  // next statement reports their loss. This may follow a call that has never returned.
+  void abandon();
   // Keeps the server from ending an idle transaction, or dropping idle TEMP objects.
   void keep_alive();
 
   [[nodiscard]] State state() const;
+  // The transaction has been sent, unlike one that has only had a deferred BEGIN.
+  [[nodiscard]] bool is_open_on_server() const { return is_open_; }
   // Unlike the SQL functions of the same names, these survive the loss of a node.
   [[nodiscard]] const Counters& counters() const { return counters_.values(); }
   [[nodiscard]] const Pragmas& pragmas() const { return pragmas_; }
@@ -98,6 +103,8 @@ class Stream {
   // These decide what to send, and what the caller is told (stream.cc).
   [[nodiscard]] std::size_t batch_size(std::span<const Statement> statements) const;
   std::optional<Outcome> run_locally(const Statement& statement);
+  Outcome describe_apart(const Statement& statement, const Receiver& receiver,
+                         const CallOptions& options);
   Outcome run_batch(Batch& batch, const CallOptions& options);
   Outcome outcome_of(const Reply& reply, const Call& call);
   void report_lost_objects(Outcome& outcome);
@@ -134,6 +141,7 @@ class Stream {
   std::optional<Record> record_;  // It has a value if the transaction can be repeated.
   bool began_with_savepoint_ = false;
   bool uses_writer_ = false;
+  bool has_snapshot_ = false;  // A statement has been sent that may have used the database.
   std::optional<Outcome> failure_;
 };
 

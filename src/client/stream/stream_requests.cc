@@ -24,6 +24,8 @@ Reply lost_transaction(std::string_view code, const std::string& cause) {
 // Runs at least one statement of the batch, or fails.
 Reply Stream::exchange(Batch& batch, Call& call) {
   const bool was_open = is_open_;
+  // After the BEGIN, a description would open the snapshot.
+  const bool sends_begin = unsent_begin_ && batch.rest.front().kind != Statement::Kind::describe;
   has_failed_keep_alive_ = false;
   while (true) {
     if (has_lost_objects_) return {"SQLITE_ERROR", "the statement did not run"};
@@ -35,7 +37,7 @@ Reply Stream::exchange(Batch& batch, Call& call) {
     const Pragmas pragmas = unsent_pragmas_;
     Sent sent;
     append_each(sent, pragmas);
-    if (unsent_begin_) sent.push_back(&*unsent_begin_);
+    if (sends_begin) sent.push_back(&*unsent_begin_);
     const std::size_t first_own = sent.size();
     append_each(sent, own);
 
@@ -67,7 +69,7 @@ Reply Stream::exchange(Batch& batch, Call& call) {
       }
     }
     if (stands) {
-      if (reply.has_run) unsent_begin_.reset();
+      if (reply.has_run && sends_begin) unsent_begin_.reset();
       return reply;
     }
     // The caller has seen nothing of this transaction, so it can start again.
