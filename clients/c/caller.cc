@@ -1,50 +1,43 @@
 #include "caller.h"
 
-#include <sys/eventfd.h>
 #include <unistd.h>
 
-#include <cerrno>
-#include <exception>
-#include <system_error>
 #include <utility>
 
 #include "background.h"
 #include "handles.h"
 #include "open_sessions.h"
-#include "process.h"
 
 namespace lockstep::library {
 namespace {
 
-constexpr Duration kBusyInterval = milliseconds(2);
 constexpr Duration kProgressInterval = milliseconds(10);
 // For another thread that wants the connection, a handler that takes longer has been left for good.
 constexpr Duration kHandlerTimeMax = seconds(1);
 
-int make_event() {
-  const int descriptor = ::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-  if (descriptor < 0)
-    throw std::system_error(errno, std::generic_category(), "cannot create an eventfd");
-  return descriptor;
+Verdict unknown_after_handler() {
+  return {
+      SQLITE_IOERR,
+      "the connection was used during a signal, busy or progress handler, so this statement may "
+      "or may not have committed. Check the data"};
 }
 
 }  // namespace
 
 Caller::Caller(sqlite3* db, std::shared_ptr<Session> session)
-    : db_(db), session_(std::move(session)), process_(::getpid()), stop_(make_event()) {
+    : db_(db), session_(std::move(session)), process_(::getpid()) {
   add_session(session_);
 }
 
 Caller::~Caller() {
   check_process();
   if (is_orphan_) return;  // The process keeps the session, which must not even be destroyed.
-  if (pending_) {
+  if (pending_ && pending_->result.valid()) {
     interrupt();
-    pending_->response.wait();
+    pending_->result.wait();
   }
   session_->close();
   remove_session(session_);
-  if (stop_ >= 0) ::close(stop_);
 }
 
 void Caller::enter() {
@@ -66,16 +59,8 @@ int Caller::unlocked(Call call) {
   return result;
 }
 
-void Caller::interrupt() const {
-  const int error = errno;
-  if (process_ == ::getpid()) ::eventfd_write(stop_, 1);
-  errno = error;
-}
-
-// A child must not use its parent's eventfd, nor close it: the number may have another owner now.
 void Caller::check_process() {
   if (process_ == ::getpid()) return;
-  stop_ = -1;
   process_ = ::getpid();
   is_orphan_ = is_orphan_ || pending_ || session_->is_in_use();
   pending_.reset();
@@ -93,62 +78,93 @@ bool Caller::may_wait_for_writer(const client::Statement& statement) const {
 Caller::Ticket Caller::start(Request request) {
   check_process();
   while (pending_) settle(last_ticket_);
-  if (stop_ < 0) stop_ = make_event();
-  // sqlite3_interrupt() sets its flag before the event, so none is lost here.
-  eventfd_t count = 0;
-  ::eventfd_read(stop_, &count);
+  if (is_orphan_) return ++last_ticket_;
+  // sqlite3_interrupt() sets its flag before it writes to the pipe, so none is lost here.
+  stop_descriptor_ = stop_.reset();
   if (sqlite3_is_interrupted(db_) != 0) interrupt();
   const Callbacks callbacks = shim_callbacks(db_);
-  const bool may_wait = may_wait_for_writer(request.statement);
-  if (is_orphan_) {
-    response_ = Response{
-        {SQLITE_MISUSE,
-         "another thread used this connection when the process forked. Open a new connection"}};
-  } else if (callbacks.progress != nullptr || (callbacks.busy != nullptr && may_wait)) {
-    auto job = [session = session_, own = std::move(request), stop = stop_.load()] {
-      return session->run(own, stop);
-    };
-    pending_ = {in_background(std::move(job)), std::this_thread::get_id(), may_wait, Clock::now()};
-  } else {
-    response_ = session_->run(request, stop_);
-    publish_state();
+  Pending pending{.kind = request.statement.kind,
+                  .may_wait_for_writer = may_wait_for_writer(request.statement)};
+  if (callbacks.progress == nullptr &&
+      (callbacks.busy == nullptr || !(pending.may_wait_for_writer || session_->is_in_outage()))) {
+    request_ = std::move(request);
+    pending_ = std::move(pending);
+    return ++last_ticket_;
   }
+  // No signal handler may find a request running that is not pending.
+  const BlockedSignals blocked;
+  pending.result = in_background([session = session_, own = std::move(request),
+                                  stop = stop_descriptor_] { return session->run(own, stop); });
+  pending_ = std::move(pending);
   return ++last_ticket_;
 }
 
-void Caller::await(Ticket ticket) {
+// Returns how long to wait before the next call. A handler that sleeps lets Ruby's other threads
+// run, so during an outage all waiting is left to it.
+Duration Caller::call_busy_handler(Ticket ticket, int& count) {
+  const Callbacks callbacks = shim_callbacks(db_);
+  if (callbacks.busy == nullptr || !is_pending(ticket)) return kBusyInterval;
+  const auto start = pending_->handler_called_at = Clock::now();
+  const bool goes_on =
+      unlocked([&] { return callbacks.busy(callbacks.busy_argument, count); }) != 0;
+  count = goes_on ? count + 1 : 0;
+  const bool has_slept = Clock::now() - start >= kBusyInterval / 2;
+  return has_slept && session_->is_in_outage() ? Duration{} : kBusyInterval;
+}
+
+// This and await() return nothing if a handler has abandoned the request, or has forked.
+std::optional<Session::Finished> Caller::run_here(Ticket ticket) {
+  BusyCall busy;
+  if (shim_callbacks(db_).busy != nullptr)
+    busy = [this, ticket, count = 0]() mutable { return call_busy_handler(ticket, count); };
+  Session::Finished finished = session_->run(*request_, stop_descriptor_, std::move(busy));
+  check_process();
+  if (!is_pending(ticket)) return std::nullopt;
+  request_.reset();
+  return finished;
+}
+
+// A signal handler may end the request, which would destroy the future during the wait.
+bool Caller::wait_for_result(Duration limit) {
+  const BlockedSignals blocked;
+  return pending_->result.wait_for(limit) == std::future_status::ready;
+}
+
+std::optional<Session::Finished> Caller::await(Ticket ticket) {
   int busy_calls = 0;
+  bool calls_busy = pending_->may_wait_for_writer;
+  Duration pause = kBusyInterval;
   auto next_progress = Clock::now() + kProgressInterval;
-  while (is_pending(ticket) &&
-         pending_->response.wait_for(kBusyInterval) != std::future_status::ready) {
+  while (is_pending(ticket) && !wait_for_result(pause) && is_pending(ticket)) {
     const Callbacks callbacks = shim_callbacks(db_);
     const auto now = pending_->handler_called_at = Clock::now();
+    calls_busy = calls_busy || session_->is_in_outage();
     if (callbacks.progress != nullptr && now >= next_progress) {
       const bool stops =
           unlocked([&] { return callbacks.progress(callbacks.progress_argument); }) != 0;
       if (stops && is_pending(ticket)) interrupt();
       next_progress = stops ? Clock::time_point::max() : Clock::now() + kProgressInterval;
-    } else if (callbacks.busy != nullptr && pending_->may_wait_for_writer) {
-      // The request keeps its place in the queue, even if the handler gives up.
-      const bool goes_on =
-          unlocked([&] { return callbacks.busy(callbacks.busy_argument, busy_calls); }) != 0;
-      busy_calls = goes_on ? busy_calls + 1 : 0;
+    } else if (calls_busy) {
+      pause = call_busy_handler(ticket, busy_calls);
     }
     check_process();
   }
+  if (!is_pending(ticket)) return std::nullopt;
+  return pending_->result.get();
 }
 
 Response Caller::finish(Ticket ticket) {
-  await(ticket);
   if (is_pending(ticket)) {
-    publish_state();
-    return std::exchange(pending_, std::nullopt)->response.get();
+    if (auto finished = pending_->result.valid() ? await(ticket) : run_here(ticket)) {
+      publish(finished->state);
+      pending_.reset();
+      return std::move(finished->response);
+    }
+  } else if (is_orphan_) {
+    return {{SQLITE_MISUSE,
+             "another thread used this connection when the process forked. Open a new connection"}};
   }
-  if (response_) return *std::exchange(response_, std::nullopt);
-  if (ticket == abandoned_ticket_) return {abandoned_verdict_};
-  return {{SQLITE_IOERR,
-           "the connection was used during a busy or progress handler, so this statement may or "
-           "may not have committed. Check the data"}};
+  return {ticket == abandoned_ticket_ ? abandoned_verdict_ : unknown_after_handler()};
 }
 
 void Caller::settle(Ticket ticket) {
@@ -163,22 +179,34 @@ void Caller::settle(Ticket ticket) {
 
 // The verdict is kept, because a handler that was only slow still returns.
 void Caller::abandon() {
-  interrupt();
-  Verdict verdict = std::exchange(pending_, std::nullopt)->response.get().verdict;
-  const bool is_undone = session_->state().in_transaction;
-  session_->discard_response();
-  publish_state();
-  if (verdict.is_ok())
-    verdict = is_undone ? Verdict{SQLITE_INTERRUPT}
-                        : Verdict{SQLITE_ERROR,
-                                  "the statement took effect, but its result was lost, because the "
-                                  "connection was used during a busy or progress handler"};
-  abandoned_ticket_ = last_ticket_;
-  abandoned_verdict_ = std::move(verdict);
+  using Kind = client::Statement::Kind;
+  const bool was_in_transaction = state_.in_transaction;
+  const Kind kind = pending_->kind;
+  const bool may_commit =
+      was_in_transaction ? kind == Kind::commit || kind == Kind::release : kind == Kind::write;
+  const Ticket ticket = abandoned_ticket_ = last_ticket_;
+  abandoned_verdict_ = may_commit ? unknown_after_handler() : Verdict{SQLITE_INTERRUPT};
+  if (pending_->result.valid()) {
+    interrupt();
+    while (is_pending(ticket) && !wait_for_result(kBusyInterval)) continue;
+    if (!is_pending(ticket)) return;
+    const auto [response, state] = pending_->result.get();
+    if (!response.verdict.is_ok()) {
+      abandoned_verdict_ = response.verdict;
+    } else if (state.in_transaction) {
+      abandoned_verdict_ = {SQLITE_INTERRUPT};
+    } else {
+      abandoned_verdict_ = {SQLITE_ERROR,
+                            "the statement took effect, but its result was lost, because the "
+                            "connection was used during a signal, busy or progress handler"};
+    }
+  }
+  publish(session_->discard_response(was_in_transaction));
+  pending_.reset();
 }
 
-void Caller::publish_state() {
-  state_ = session_->state();
+void Caller::publish(const Session::State& state) {
+  state_ = state;
   in_transaction_ = state_.in_transaction;
   const client::Counters& counters = state_.counters;
   shim_set_counters(db_, counters.last_insert_rowid, counters.changes, counters.total_changes);

@@ -1,12 +1,13 @@
 #include "session.h"
 
-#include <pthread.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <exception>
+#include <optional>
 #include <utility>
 
+#include "open_sessions.h"
 #include "own_names.h"
 #include "process.h"
 
@@ -15,17 +16,16 @@ namespace {
 
 using Kind = client::Statement::Kind;
 
-// A thread that is cancelled in the middle of a request would leave its outcome unknown.
-struct Uncancellable {
-  Uncancellable() { ::pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before); }
-  ~Uncancellable() { ::pthread_setcancelstate(before, nullptr); }
-  int before = PTHREAD_CANCEL_ENABLE;
-};
+constexpr Session::State kBrokenState{true, SQLITE_TXN_WRITE, false, {}};
+constexpr char kLeftFromHandler[] =
+    "the program left a statement from a signal, busy or progress handler, or used the connection "
+    "there";
 
 }  // namespace
 
 Session::Session(Database& database, bool is_read_only)
     : database_(database),
+      outage_(Outage::of(database)),
       stream_(database.cluster),
       options_{.timeout = database.settings.timeout},
       guard_(database, stream_, options_,
@@ -35,41 +35,67 @@ Session::Session(Database& database, bool is_read_only)
   if (is_read_only) stream_.set_later(client::Statement("PRAGMA query_only=1"));
 }
 
-Response Session::run(const Request& request, int stop) {
-  const Uncancellable uncancellable;
-  const std::scoped_lock lock(mutex_);
-  options_.waiting.stop = stop;
-  was_in_transaction_ = failure_ || is_open();
-  if (!is_broken_) {
-    try {
-      Response response = run_checked(request);
-      note_state();
-      return response;
-    } catch (const std::exception&) {
-      is_broken_ = true;
-    }
+// The work ends early if it is abandoned, or runs out of memory.
+void Session::perform(BusyCall busy, const std::function<void(RequestWaiter&)>& work) {
+  const auto waiter = std::make_shared<RequestWaiter>(mutex_, outage_, std::move(busy));
+  const RequestWaiter::Scope scope(*waiter);
+  try {
+    if (const auto waiting = std::exchange(waiter_, waiter)) take_over(*waiting);
+    work(*waiter);
+  } catch (const RequestWaiter::Abandoned&) {
+    return;
+  } catch (const std::exception&) {
+    is_broken_ = true;
   }
-  return {{SQLITE_IOERR,
-           "the process ran out of memory during a request, so a commit may or may not have "
-           "happened. Open a new connection, and check the data"}};
+  waiter_.reset();
+}
+
+void Session::take_over(RequestWaiter& waiting) {
+  waiting.abandon();
+  std::string cause = kLeftFromHandler;
+  if (may_commit_) cause += ". Its commit may or may not have taken effect";
+  if (transaction_.is_live()) transaction_.fail(std::move(cause), may_commit_);
+  stream_.abandon();
+}
+
+Session::Finished Session::run(const Request& request, int stop, BusyCall busy) {
+  std::optional<Finished> finished;
+  perform(std::move(busy), [&](RequestWaiter& waiter) {
+    if (is_broken_) return;
+    options_.waiting.stop = stop;
+    Response response = run_checked(request);
+    waiter.note_end(response.verdict);
+    finished = {std::move(response), note_state()};
+  });
+  if (finished) return *std::move(finished);
+  return {{{SQLITE_IOERR,
+            "the process ran out of memory or began to exit during a request, so a commit may or "
+            "may not have happened. Open a new connection, and check the data"}},
+          kBrokenState};
 }
 
 Response Session::run_checked(const Request& request) {
   const client::Statement& statement = request.statement;
-  const Kind kind = statement.kind;
-  if (failure_ && kind == Kind::rollback) {
-    failure_.reset();
-    return {};
+  may_commit_ = statement.kind == Kind::commit || statement.kind == Kind::release;
+  if (std::optional<Verdict> verdict = transaction_.intercept(statement))
+    return {*std::move(verdict)};
+  if (statement.kind == Kind::describe) return run_guarded(request);
+  if (const std::optional<client::Statement> savepoint = transaction_.unsent_savepoint()) {
+    if (Response begun = run_guarded({*savepoint}); !begun.verdict.is_ok()) return begun;
+    transaction_.note_savepoint_sent();
   }
-  // If this failed, Rails would drop the connection, and commit the transaction's rest on a new
-  // one.
-  if (failure_ && kind == Kind::rollback_to) return {};
-  if (failure_ && kind != Kind::begin && kind != Kind::begin_deferred)
-    return {
-        {SQLITE_ABORT_ROLLBACK,
-         "the transaction has failed, and statements are refused until ROLLBACK. The cause was: " +
-             *failure_}};
-  return guard_.run(statement, [&] { return run_admitted(request); });
+  std::optional<Response> response =
+      objects_.intercept(statement, [this](const client::Statement& query) { return send(query); });
+  if (!response) response = run_guarded(request);
+  if (response->verdict.is_ok()) {
+    objects_.note_success(statement);
+    transaction_.note_success(statement, is_open());
+  }
+  return *std::move(response);
+}
+
+Response Session::run_guarded(const Request& request) {
+  return guard_.run(request.statement, [&] { return run_admitted(request); });
 }
 
 Response Session::run_admitted(const Request& request) {
@@ -87,7 +113,6 @@ Response Session::run_admitted(const Request& request) {
   if (!checked.is_ok()) return {std::move(checked)};
   Response response = send(statement);
   if (response.verdict.is_ok()) {
-    failure_.reset();
     note_schema_change(database_, statement);
   } else {
     explain_missing_name(request.own_names, response.verdict);
@@ -98,69 +123,106 @@ Response Session::run_admitted(const Request& request) {
 }
 
 Response Session::send(const client::Statement& statement) {
-  const bool was_open = is_open();
   Response response;
-  const client::Outcome outcome = stream_.run(
-      statement, [&](client::StatementResult&& result) { response.result = std::move(result); },
-      options_);
-  response.verdict = verdict_of(outcome, was_open);
-  if (outcome) return response;
-  const bool is_unknown = outcome.kind == client::Outcome::Kind::unknown;
-  if (is_unknown) warn(outcome.message);
-  if (response.verdict.code == SQLITE_BUSY && outcome.message.contains("This process uses cluster"))
-    response.verdict = {SQLITE_CANTOPEN, outcome.message};
-  // Only a constraint with ON CONFLICT ROLLBACK ends a transaction as the program has asked.
-  if (was_open && stream_.state() != client::Stream::State::open &&
-      outcome.code != "SQLITE_CONSTRAINT")
-    fail_transaction(is_unknown ? response.verdict.message : outcome.message);
+  response.verdict = send_all({&statement, 1}, [&](client::StatementResult&& result) {
+    response.result = std::move(result);
+  });
   return response;
 }
 
-void Session::fail_transaction(std::string cause) {
-  // A program that waits while it reads these words would repeat the refused statement for ever.
-  constexpr std::string_view kLocked = "database is locked";
-  if (const std::size_t at = cause.find(kLocked); at != std::string::npos)
-    cause.replace(at, kLocked.size(), "a conflict");
-  failure_ = std::move(cause);
+Verdict Session::send_all(std::span<const client::Statement> statements,
+                          const client::Stream::Receiver& receiver) {
+  const bool was_live = transaction_.is_live();
+  const client::Outcome outcome = stream_.run(statements, receiver, options_);
+  Verdict verdict = verdict_of(outcome, was_live);
+  if (outcome) return verdict;
+  if (outcome.has_lost_objects) objects_.note_loss();
+  const bool is_unknown = outcome.kind == client::Outcome::Kind::unknown;
+  if (is_unknown) warn(outcome.message);
+  if (verdict.code == SQLITE_BUSY && outcome.message.contains("This process uses cluster"))
+    verdict = {SQLITE_CANTOPEN, outcome.message};
+  if (stream_.state() == client::Stream::State::open) return verdict;
+  // Only a constraint with ON CONFLICT ROLLBACK ends a transaction as the program has asked.
+  if (was_live && outcome.code == "SQLITE_CONSTRAINT") {
+    transaction_.note_rollback();
+  } else if (was_live || is_open()) {
+    fail_transaction(is_unknown ? verdict.message : outcome.message, is_unknown);
+  }
+  return verdict;
+}
+
+void Session::fail_transaction(std::string cause, bool may_have_committed) {
+  if (transaction_.is_live()) transaction_.fail(std::move(cause), may_have_committed);
   stream_.rollback();
 }
 
-void Session::note_state() {
+Session::State Session::note_state() {
   if (!is_open()) access_ = SQLITE_TXN_NONE;
-  transaction_process_ = is_open() ? ::getpid() : 0;
+  const bool has_objects = stream_.has_objects();
+  holding_process_ = is_open() || has_objects ? ::getpid() : 0;
+  if (has_objects) {
+    used_at_ = std::chrono::steady_clock::now();
+    start_keep_alives();
+  }
+  return {transaction_.is_open(), transaction_.has_failed() ? SQLITE_TXN_WRITE : access_,
+          has_objects, stream_.counters()};
 }
 
-void Session::discard_response() {
-  const Uncancellable uncancellable;
-  const std::scoped_lock lock(mutex_);
-  if (is_open() && was_in_transaction_)
-    fail_transaction("the program left a statement from its busy or progress handler");
-  stream_.rollback();
-  note_state();
+Session::State Session::discard_response(bool was_in_transaction) {
+  State state = kBrokenState;
+  perform({}, [&](RequestWaiter&) {
+    if (is_broken_) return;
+    if (was_in_transaction) {
+      fail_transaction(kLeftFromHandler);
+    } else {
+      transaction_.note_rollback();
+      stream_.rollback();
+    }
+    state = note_state();
+  });
+  return state;
 }
 
 void Session::close() noexcept try {
-  const Uncancellable uncancellable;
-  const std::scoped_lock lock(mutex_);
-  stream_.close();
+  perform({}, [this](RequestWaiter&) {
+    holding_process_ = 0;
+    stream_.close();
+  });
 } catch (const std::exception&) {
   // Without memory for the request, the server's idle timeout ends the transaction.
 }
 
-Session::State Session::state() {
-  const std::scoped_lock lock(mutex_);
-  const bool has_failed = failure_ || is_broken_;
-  return {has_failed || is_open(), has_failed ? SQLITE_TXN_WRITE : access_, stream_.has_objects(),
-          stream_.counters()};
+bool Session::is_in_use() {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  return !lock || waiter_;
 }
 
-bool Session::needs_rollback_at_exit() const {
-  return transaction_process_ == ::getpid();
+// This has no waiter, so a request of the program waits for its end instead of abandoning it.
+bool Session::keep_objects_alive(Duration idle) {
+  if (!needs_end_at_exit()) return false;
+  const std::scoped_lock lock(mutex_);
+  if (is_broken_ || !stream_.has_objects()) return false;
+  // An idle transaction must not keep the writer.
+  if (!waiter_ && !stream_.is_open_on_server() &&
+      std::chrono::steady_clock::now() - used_at_ >= idle)
+    stream_.keep_alive();
+  return true;
 }
 
-void Session::end_at_exit() {
-  const std::scoped_lock lock(mutex_);
-  if (is_open()) fail_transaction("the process is exiting");
+bool Session::needs_end_at_exit() const {
+  return holding_process_ == ::getpid();
+}
+
+void Session::end_at_exit(std::thread::id exiting) {
+  const auto is_running_elsewhere = [&] {
+    const std::scoped_lock lock(mutex_);
+    return waiter_ && waiter_->thread() != exiting;
+  };
+  while (is_running_elsewhere()) std::this_thread::sleep_for(milliseconds(1));
+  perform({}, [this](RequestWaiter&) {
+    fail_transaction("the process is exiting");
+    if (stream_.has_objects()) stream_.abandon();
+  });
 }
 
 }  // namespace lockstep::library

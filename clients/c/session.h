@@ -1,23 +1,27 @@
-// The remote half of a connection: a stream, with the library's rule for failed transactions.
+// The remote half of a connection: a stream, and the checks that each statement must pass.
 //
-// A transaction that the cluster has lost stays open until ROLLBACK or a successful BEGIN, even if
-// it failed at COMMIT. Programs repeat a busy COMMIT, and drivers skip it if no transaction is
-// open, so the second attempt would otherwise seem to succeed.
-//
-// A session touches none of SQLite's handles, so any thread can run its requests, one at a time.
+// A session touches none of SQLite's handles, so any thread can run its requests, one at a time. A
+// request that begins while another one is waiting abandons that one (see request_waiter.h).
 #pragma once
 
 #include <sys/types.h>
 
 #include <atomic>
+#include <chrono>
+#include <functional>
+#include <memory>
 #include <mutex>
-#include <optional>
+#include <span>
 #include <string>
+#include <thread>
 
 #include "client/stream/stream.h"
 #include "database.h"
 #include "path_guard.h"
 #include "request.h"
+#include "request_waiter.h"
+#include "temp_objects.h"
+#include "transaction.h"
 
 namespace lockstep::library {
 
@@ -30,41 +34,59 @@ class Session {
     bool has_objects = false;
     client::Counters counters;
   };
+  struct Finished {
+    Response response;
+    State state;
+  };
 
   // Sends no request.
   Session(Database& database, bool is_read_only);
 
-  // The request is cancelled once the descriptor `stop` is readable.
-  Response run(const Request& request, int stop);
+  // The request is cancelled once the descriptor `stop` is readable. `busy` may be empty.
+  Finished run(const Request& request, int stop, BusyCall busy = {});
   // The program never sees the last response. A transaction that the request has begun is rolled
   // back, and an earlier one fails.
-  void discard_response();
+  State discard_response(bool was_in_transaction);
   void close() noexcept;
-  [[nodiscard]] State state();
 
   // These may be called during a request.
-  [[nodiscard]] bool is_in_use() { return !std::unique_lock(mutex_, std::try_to_lock); }
-  [[nodiscard]] bool needs_rollback_at_exit() const;
-  void end_at_exit();
+  [[nodiscard]] bool is_in_use();
+  [[nodiscard]] bool is_in_outage() const { return outage_.is_on; }
+  // Sends an empty request if the session has TEMP objects and has been idle for `idle`. Returns
+  // whether it has such objects.
+  bool keep_objects_alive(Duration idle);
+  // The server holds a transaction or TEMP objects for this process.
+  [[nodiscard]] bool needs_end_at_exit() const;
+  // It waits for the request of any thread but `exiting`.
+  void end_at_exit(std::thread::id exiting);
 
  private:
+  void perform(BusyCall busy, const std::function<void(RequestWaiter&)>& work);
+  void take_over(RequestWaiter& waiting);
   Response run_checked(const Request& request);
+  Response run_guarded(const Request& request);
   Response run_admitted(const Request& request);
   Response send(const client::Statement& statement);
-  void fail_transaction(std::string cause);
-  void note_state();
+  Verdict send_all(std::span<const client::Statement> statements,
+                   const client::Stream::Receiver& receiver);
+  void fail_transaction(std::string cause, bool may_have_committed = false);
+  State note_state();
   [[nodiscard]] bool is_open() const { return stream_.state() != client::Stream::State::idle; }
 
   Database& database_;
-  std::mutex mutex_;  // It keeps the rollback at exit apart from the program's requests.
+  Outage& outage_;
+  std::mutex mutex_;
+  std::shared_ptr<RequestWaiter> waiter_;  // That of the request that has not returned, or null.
   client::Stream stream_;
   client::CallOptions options_;
   PathGuard guard_;
-  std::optional<std::string> failure_;  // Why the transaction has failed.
-  bool was_in_transaction_ = false;     // Before the last request.
-  bool is_broken_ = false;              // An exception has left the stream in an unknown state.
+  TempObjects objects_;
+  Transaction transaction_{objects_};
+  bool may_commit_ = false;  // The current or last statement could end its transaction.
+  bool is_broken_ = false;   // An exception has left the stream in an unknown state.
   int access_ = SQLITE_TXN_NONE;
-  std::atomic<pid_t> transaction_process_ = 0;
+  std::chrono::steady_clock::time_point used_at_;
+  std::atomic<pid_t> holding_process_ = 0;
 };
 
 }  // namespace lockstep::library

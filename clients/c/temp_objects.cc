@@ -1,0 +1,166 @@
+#include "temp_objects.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/text/json_string.h"
+#include "client/stream/sql_tokens.h"
+
+namespace lockstep::library {
+
+struct TempObjects::Target {
+  // Reads `[SCHEMA.]NAME` at `words[at]`.
+  static Target at(const SqlWords& words, std::size_t at, std::string type) {
+    const bool has_schema = at + 2 < words.size() && words[at + 1] == ".";
+    const std::size_t name = has_schema ? at + 2 : at;
+    if (name >= words.size()) return {};
+    return {std::move(type), has_schema ? words[at] : "", words[name], name + 1};
+  }
+
+  // The type is empty for a statement that is not about a table, view or trigger.
+  static Target of(const SqlWords& words) {
+    if (words.size() < 3 || !client::is_one_of(words[0], {"create", "drop", "alter"})) return {};
+    const bool is_temp = client::is_one_of(words[1], {"temp", "temporary"});
+    const std::size_t type = is_temp || words[1] == "virtual" ? 2 : 1;
+    if (!client::is_one_of(words[type], {"table", "view", "trigger"})) return {};
+    std::size_t name = type + 1;
+    if (name + 2 < words.size() && words[name] == "if") name += words[name + 1] == "not" ? 3 : 2;
+    Target target = at(words, name, words[type]);
+    if (is_temp) target.schema = "temp";
+    return target;
+  }
+
+  std::string type;
+  std::string schema;
+  std::string name;
+  std::size_t end = 0;  // The index of the next word.
+};
+
+namespace {
+
+// This many words reach the table of a trigger that lists all 2,000 columns after UPDATE OF.
+constexpr std::size_t kHeadWordsMax = 4100;
+
+Response refusal_for(const TempObjects::Object& lost, const std::string& danger) {
+  return {{SQLITE_ERROR, "the statement did not run, because the connection has lost its TEMP " +
+                             lost.type + ' ' + json_string(lost.name) + ", " + danger +
+                             ". Create the " + lost.type +
+                             " again, drop it, or open a new connection"}};
+}
+
+client::Statement main_table_query(const std::string& name) {
+  return client::Statement(
+      "SELECT 1 FROM main.sqlite_master WHERE type <> 'trigger' AND name = ? COLLATE NOCASE",
+      std::array{client::Value{client::Value::Type::text, name}});
+}
+
+}  // namespace
+
+// Tables and views share their names, and triggers have their own.
+const TempObjects::Object* TempObjects::find(const Target& target) const {
+  if (target.type.empty() || (!target.schema.empty() && target.schema != "temp")) return nullptr;
+  const auto found = std::ranges::find_if(objects_, [&](const Object& each) {
+    return each.name == target.name && (each.type == "trigger") == (target.type == "trigger");
+  });
+  return found == objects_.end() ? nullptr : &*found;
+}
+
+std::optional<Response> TempObjects::intercept(const client::Statement& statement,
+                                               const Send& send) {
+  using Kind = client::Statement::Kind;
+  if ((statement.kind != Kind::read && statement.kind != Kind::write) ||
+      std::ranges::none_of(objects_, [this](const Object& each) { return is_lost(each); }))
+    return std::nullopt;
+  const SqlWords words = words_of(statement.sql, kHeadWordsMax);
+  const Target target = Target::of(words);
+  const Object* const named = find(target);
+  if (named != nullptr && is_lost(*named) && words[0] == "drop" && named->type == target.type)
+    return Response{};
+  for (const Object& each : objects_) {
+    if (!is_lost(each)) continue;
+    if (each.type == "trigger") {
+      if (may_fire(each, statement, words)) return refusal_for(each, "which it could have fired");
+    } else if ((&each != named || words[0] != "create") &&
+               has_unqualified_name(statement.sql, each.name)) {
+      Response found = send(main_table_query(each.name));
+      if (!found.verdict.is_ok()) return found;
+      if (found.result.rows.width() != 0)
+        return refusal_for(each, "and the main database has a table of that name");
+    }
+  }
+  return std::nullopt;
+}
+
+// A change can reach any main table through triggers and foreign keys, and so can DROP TABLE. But a
+// program may fill a new TEMP table before it creates its triggers again.
+bool TempObjects::may_fire(const Object& trigger, const client::Statement& statement,
+                           const SqlWords& words) const {
+  if (!statement.changes_rows) {
+    const Target target = Target::of(words);
+    return target.type == "table" && words[0] == "drop" && find(target) == nullptr &&
+           !trigger.is_on_temp_table;
+  }
+  if (trigger.is_on_temp_table) return std::ranges::count(words, trigger.table) > 0;
+  const auto into = std::ranges::find(words, "into");
+  const Object* const filled =
+      find(Target::at(words, static_cast<std::size_t>(into - words.begin()) + 1, "table"));
+  return filled == nullptr || is_lost(*filled) ||
+         std::ranges::any_of(objects_, [&](const Object& each) {
+           return each.table == filled->name && !is_lost(each);
+         });
+}
+
+void TempObjects::note_success(const client::Statement& statement) {
+  if (statement.kind != client::Statement::Kind::write || statement.changes_rows ||
+      (objects_.empty() && !statement.creates_objects))
+    return;
+  const SqlWords words = words_of(statement.sql, kHeadWordsMax);
+  const Target target = Target::of(words);
+  if (target.type.empty()) return;
+  if (words[0] == "create") return note_creation(target, words);
+  const Object* const named = find(target);
+  const bool is_temp = named != nullptr;
+  const auto is_target = [&](const Object& each) {
+    return is_temp && each.name == target.name && each.type == target.type;
+  };
+  const auto is_its_trigger = [&](const Object& each) {
+    return target.type != "trigger" && each.table == target.name &&
+           each.is_on_temp_table == is_temp;
+  };
+  if (words[0] == "drop") {
+    std::erase_if(objects_,
+                  [&](const Object& each) { return is_target(each) || is_its_trigger(each); });
+  } else if (words.size() == target.end + 3 && words[target.end] == "rename" &&
+             words[target.end + 1] == "to") {
+    for (Object& each : objects_) {
+      if (is_its_trigger(each)) each.table = words.back();
+      if (is_target(each)) each.name = words.back();
+    }
+  }
+}
+
+void TempObjects::note_creation(const Target& target, const SqlWords& words) {
+  Object made{.type = target.type, .name = target.name, .generation = generation_};
+  if (target.type == "trigger") {
+    const auto on =
+        std::find(words.begin() + static_cast<std::ptrdiff_t>(target.end), words.end(), "on");
+    const Target table =
+        Target::at(words, static_cast<std::size_t>(on - words.begin()) + 1, "table");
+    made.table = table.name;
+    made.is_on_temp_table = find(table) != nullptr;
+  }
+  // A trigger on a TEMP table is temporary even without that word.
+  if (target.schema != "temp" && !made.is_on_temp_table) return;
+  const Object* const earlier = find(target);
+  if (earlier != nullptr && !is_lost(*earlier)) return;  // IF NOT EXISTS has done nothing.
+  if (earlier != nullptr) objects_.erase(objects_.begin() + (earlier - objects_.data()));
+  objects_.push_back(std::move(made));
+}
+
+void TempObjects::merge(const List& earlier) {
+  for (const Object& each : earlier)
+    if (find({each.type, "temp", each.name}) == nullptr) objects_.push_back(each);
+}
+
+}  // namespace lockstep::library
