@@ -26,7 +26,10 @@ TEST_F(BackupPage, says_which_form_is_wanted) {
                                                        {"?fmt=odd", "wal"},
                                                        {"?fmt=Delete", "delete"},
                                                        {"?fmt=sql", "sql"},
-                                                       {"?vacuum", "vacuum"}};
+                                                       {"?vacuum", "vacuum"},
+                                                       {"?plain", "plain"},
+                                                       {"?plain&fmt=delete", "plain"},
+                                                       {"?plain&fmt=sql", "sql"}};
   for (const auto& [query, form] : forms) {
     script_.answers.emplace_back(pieces({"ab", "c"}));
     const Response response = get(std::string("/db/backup") + query);

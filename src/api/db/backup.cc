@@ -22,6 +22,8 @@ Response backup_head(const Context& context, const Params& params) {
   response.headers.emplace_back("Content-Type",
                                 is_text ? "application/sql" : "application/octet-stream");
   response.headers.emplace_back("X-Rqlite-Served-By", context.options.http_adv_addr);
+  // An older node ignores the parameter, so a client needs this confirmation.
+  if (params.plain) response.headers.emplace_back("X-Lockstep-Plain", "true");
   return response;
 }
 
@@ -95,14 +97,21 @@ class BackupStream final : public sql::ResultStream {
   bool has_sent_ = false;
 };
 
-// As wire::CommandKind::backup has it (sql/backup/backup.h).
+// sql/backup/backup.h lists the forms. SQL text never has the internal tables.
+std::string_view backup_form_of(const Params& params, bool keeps_rowids) {
+  if (params.format == "sql") return keeps_rowids ? "rowids" : "sql";
+  if (params.plain) return "plain";
+  if (params.vacuum) return "vacuum";
+  return params.format == "delete" ? "delete" : "wal";
+}
+
 std::string command_for(const Params& params, bool keeps_rowids) {
-  const bool is_text = params.format == "sql";
-  const bool is_plain = params.format == "delete";
-  wire::CommandWriter writer(wire::CommandKind::backup, !params.vacuum, false, params.db_timeout);
-  const char* const text_form = keeps_rowids ? "rowids" : "sql";
-  writer.statement(params.vacuum ? "vacuum" : is_text ? text_form : is_plain ? "delete" : "wal");
-  if (is_text)
+  const std::string_view form = backup_form_of(params, keeps_rowids);
+  const bool needs_transaction = form != "vacuum" && form != "plain";
+  wire::CommandWriter writer(wire::CommandKind::backup, needs_transaction, false,
+                             params.db_timeout);
+  writer.statement(form);
+  if (params.format == "sql")
     for (const std::string& table : params.tables) writer.parameter("", std::string_view(table));
   return writer.take();
 }

@@ -29,6 +29,7 @@ constexpr auto kNames = std::to_array<std::string_view>({"associative",
                                                          "noparse",
                                                          "norwrandom",
                                                          "norwtime",
+                                                         "plain",
                                                          "pretty",
                                                          "q",
                                                          "queue",
@@ -173,6 +174,7 @@ void set_flags(const Values& values, Params& params) {
            {"wait", params.wait},
            {"freshness_strict", params.freshness_strict},
            {"vacuum", params.vacuum},
+           {"plain", params.plain},
            {"compress", params.compress},
        })
     flag = values.contains(name);

@@ -51,6 +51,7 @@ struct Params {
   std::string format;  // in lower case
   std::vector<std::string> tables;
   bool vacuum = false;
+  bool plain = false;
   bool compress = false;
 
   std::string key;      // /status

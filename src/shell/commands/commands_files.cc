@@ -23,19 +23,31 @@ namespace {
 
 using client::Answer;
 
+// An older node ignores the parameter `plain`, and sends the internal tables.
+Status check_plain(const Answer& head) {
+  if (head.header("x-lockstep-plain") != nullptr) return {};
+  return fail(Errc::refused,
+              "the node cannot leave its internal tables out, so no file was written. Connect to "
+              "a node of a release after 0.6.0, or omit --plain");
+}
+
 Status backup(Shell& shell, const Arguments& arguments) {
   Session& session = shell.session();
-  TRY_ASSIGN(NewFile file, NewFile::create(arguments[0]));
+  Arguments files = arguments;
+  const bool is_plain = std::erase(files, "--plain") > 0;
+  if (files.size() != 1) return fail(Errc::invalid, "usage: .backup [--plain] FILE");
+  TRY_ASSIGN(NewFile file, NewFile::create(files[0]));
   {
     Progress progress("backup");
-    const client::Receiver receiver = [&](const Answer& head, std::string_view piece) {
+    const client::Receiver receiver = [&](const Answer& head, std::string_view piece) -> Status {
+      if (is_plain) TRY(check_plain(head));
       progress.set_total(head.announced);
       progress.add(piece.size());
       return file.write(piece);
     };
     TRY_ASSIGN(const Answer answer,
-               session.nodes.ask({.target = "/db/backup"}, session.long_patience(),
-                                 client::Repeat::never, receiver));
+               session.nodes.ask({.target = is_plain ? "/db/backup?plain" : "/db/backup"},
+                                 session.long_patience(), client::Repeat::never, receiver));
     if (answer.status != 200) return fail(Errc::refused, session.refusal(answer, "backup"));
   }
   TRY(file.complete());
@@ -195,7 +207,10 @@ Status import(Shell& shell, const Arguments& arguments) {
 }
 
 constexpr Command kFileCommands[] = {
-    {".backup", "FILE", "Write the database to a SQLite file", 1, 1, backup},
+    {".backup", "[--plain] FILE",
+     "Write the database to a SQLite file\n"
+     "--plain        leave out the internal tables, for use without Lockstep",
+     1, 2, backup},
     {".boot", "FILE", "Replace the database of a single-node cluster with a SQLite file", 1, 1,
      boot},
     {".dump", "[FILE [TABLE,...]]", "Write the database, or the tables, as SQL text", 0, 99,

@@ -64,21 +64,23 @@ struct WritesScope {
   Connection& connection;
 };
 
-BackupEnd make_copy(Connection& connection) {
+BackupEnd make_copy(Connection& connection, bool is_plain) {
   const WritesScope writes(connection);
   // So that it ends when it is to.
   connection.budget().arm(true);
+  connection.authorizer().omit_own_tables(is_plain);
   const int code =
       sqlite3_exec(connection.handle(), "VACUUM INTO 'copy'", nullptr, nullptr, nullptr);
+  connection.authorizer().omit_own_tables(false);
   connection.budget().arm(false);
   // Later queries on this connection must not see the copy's last rowid and changes.
   set_counters(connection.handle(), {});
   return {.code = code, .error = code == SQLITE_OK ? "" : own_error(connection, code)};
 }
 
-BackupEnd write_vacuumed(Connection& connection, const PutPiece& put) {
+BackupEnd write_vacuumed(Connection& connection, bool is_plain, const PutPiece& put) {
   CHECK(!connection.in_transaction());
-  BackupEnd end = make_copy(connection);
+  BackupEnd end = make_copy(connection, is_plain);
   const KeptFile& copy = connection.vfs().copy();
   for (std::uint64_t at = 0; at < copy.bytes && end.code == SQLITE_OK;) {
     std::string piece(std::min<std::uint64_t>(kPieceBytes(), copy.bytes - at), '\0');
@@ -109,7 +111,8 @@ BackupEnd write_backup(Connection& connection, const wire::Statement& form, cons
     if (std::exchange(is_first, false)) write_origin(piece, origin);
     return put(std::move(piece));
   };
-  if (form.sql == "vacuum") return write_vacuumed(connection, put_stamped);
+  if (form.sql == "vacuum" || form.sql == "plain")
+    return write_vacuumed(connection, form.sql == "plain", put_stamped);
   CHECK(connection.in_transaction());
   if (form.sql == "wal" || form.sql == "delete")
     return write_file(connection, form.sql == "delete", put_stamped);

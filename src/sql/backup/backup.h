@@ -6,6 +6,7 @@
 //   wal       the database file, as it is: in WAL mode
 //   delete    the same with a rollback journal, which any program may open in place
 //   vacuum    a database file without unused pages, likewise; it is made in a temporary file first
+//   plain     the same as `vacuum`, without the tables sqlite_lockstep_*
 //   sql       SQL text that makes it anew, or the tables that are named
 //   rowids    the same, and every row keeps its rowid
 #pragma once
@@ -32,7 +33,7 @@ struct BackupEnd {
 std::string own_error(Connection& connection, int code);
 
 // A database file is stamped with `origin`.
-// Precondition: the connection is a reader; in a transaction, but for a vacuum, which has its own.
+// Precondition: the connection is a reader; in a transaction, but for `vacuum` and `plain`.
 BackupEnd write_backup(Connection& connection, const wire::Statement& form, const Origin& origin,
                        const PutPiece& put);
 

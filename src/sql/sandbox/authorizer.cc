@@ -7,6 +7,7 @@
 #include <array>
 #include <utility>
 
+#include "base/bugs.h"
 #include "sql/extensions.h"
 #include "sql/limits/meter.h"
 #include "sql/sandbox/pragma_policy.h"
@@ -140,7 +141,11 @@ bool Authorizer::is_modules() const {
 }
 
 int Authorizer::decide(const Action& action) {
-  if (trust_ == Trust::host) return SQLITE_OK;
+  if (trust_ == Trust::host) {
+    const bool is_omitted = omits_own_tables_ && action.code == SQLITE_CREATE_TABLE &&
+                            action.first.starts_with("sqlite_lockstep_");
+    return is_omitted && !LOCKSTEP_BUG(plain_backup_has_own_tables) ? SQLITE_IGNORE : SQLITE_OK;
+  }
   if (vacuuming_) {
     // A file name means VACUUM INTO, which would write outside the database.
     if (action.code == SQLITE_ATTACH && !action.first.empty())

@@ -72,6 +72,9 @@ class Authorizer {
   [[nodiscard]] sqlite3_stmt* running() const { return running_; }
   // VACUUM runs statements of its own on a database that it attaches.
   void set_vacuuming(bool vacuuming) { vacuuming_ = vacuuming; }
+  // While this is on, our own statements create no table sqlite_lockstep_*. VACUUM INTO fills only
+  // the tables that it has created, so no byte of those reaches its copy.
+  void omit_own_tables(bool omits) { omits_own_tables_ = omits; }
   // Refuses the statement without showing it to SQLite. Returns SQLite's code for a refusal.
   int refuse_too_deep();
   // Between these two, it lists the tables, columns and other objects that the statement uses. Each
@@ -113,6 +116,7 @@ class Authorizer {
   Trust trust_ = Trust::host;
   sqlite3_stmt* running_ = nullptr;
   bool vacuuming_ = false;
+  bool omits_own_tables_ = false;
   bool changed_connection_ = false;
   bool changed_statistics_ = false;
   Names changed_settings_;
