@@ -87,6 +87,7 @@ struct StreamRead {
   StreamState state;                 // The reader updates it.
   ReadSnapshot* snapshot = nullptr;  // Null: the statement is a transaction of its own.
   bool only_describes = false;
+  bool has_quoting_pragmas = false;  // The cluster has wire::kQuotingVersion.
 
   // The reader sets the rest.
   std::optional<StatementOutcome> outcome = {};
@@ -167,7 +168,8 @@ struct StreamWork {
   std::vector<StreamStatement> statements = {};
   bool expects_transaction = false;
   bool only_describes = false;
-  bool is_read_only = false;  // The transaction refuses statements that write.
+  bool is_read_only = false;         // The transaction refuses statements that write.
+  bool has_quoting_pragmas = false;  // See StreamRead.
   // The stream keeps the executor even outside a transaction, so that more joins the same entry.
   bool keeps_writer = false;
   std::optional<Suspension> suspension = {};

@@ -9,6 +9,7 @@
 // | 2       | frame format 9, receipts in page entries, streams on every node              |
 // | 3       | frame format 10, session reads, batched stream writes, preferred leaders,    |
 // |         | the record of the last backup                                                |
+// | 4       | frame format 11, a stream's settings for double-quoted strings               |
 //
 // To change a format: add a version, raise kReleaseVersions.max, keep the old encoder and decoder,
 // and choose the encoder by Consensus::cluster_version().
@@ -27,6 +28,9 @@ inline constexpr ClusterVersion kFirstVersion = 1;
 inline constexpr ClusterVersion kAttemptsVersion = 2;
 // From this version on, reads and writes take fewer round trips, and leaders can be preferred.
 inline constexpr ClusterVersion kLatencyVersion = 3;
+// From this version on, a stream can turn double-quoted strings off. An earlier binary would refuse
+// the baton of such a stream, and as the leader would run its statements without the setting.
+inline constexpr ClusterVersion kQuotingVersion = 4;
 
 // The cluster versions at which a binary can be a member, both ends included.
 struct VersionRange {
@@ -39,7 +43,7 @@ struct VersionRange {
   friend bool operator==(const VersionRange&, const VersionRange&) = default;
 };
 
-inline constexpr VersionRange kReleaseVersions{.min = 1, .max = 3};
+inline constexpr VersionRange kReleaseVersions{.min = 1, .max = 4};
 
 // "version 1" or "versions 1 to 2", for messages.
 inline std::string describe(VersionRange range) {

@@ -12,7 +12,7 @@
 // name the sender of a frame that it cannot read. Format 9 (cluster version 2) adds the frames of
 // wire/attempt.h, and a u8 ForwardKind before the body of a Forward. Format 10 (cluster version 3)
 // adds CommitAsk, the term of a ReadAsk, and Frame::commit before the body of a ForwardReply or
-// ReadReply.
+// ReadReply. Format 11 (cluster version 4) has the layout of format 10.
 #pragma once
 
 #include <cstdint>

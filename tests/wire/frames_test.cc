@@ -176,9 +176,9 @@ TEST(Frames, a_frame_of_release_0_1_0_is_refused_and_its_sender_named) {
 TEST(Frames, a_frame_of_version_3_is_refused_by_a_binary_that_supports_only_version_2) {
   Frame frame{{"a"}, {}, ProbeAsk{}, "h:1"};
   EXPECT_EQ(decode_frame(encode_frame(frame), kReleaseVersions.max).value().version, kFirstVersion);
-  frame.version = kReleaseVersions.max;
+  frame.version = kLatencyVersion;
   const std::string bytes = encode_frame(frame);
-  EXPECT_EQ(decode_frame(bytes, kReleaseVersions.max).value().version, kReleaseVersions.max);
+  EXPECT_EQ(decode_frame(bytes, kReleaseVersions.max).value().version, kLatencyVersion);
   const auto decoded = decode_frame(bytes, kAttemptsVersion);
   ASSERT_FALSE(decoded);
   EXPECT_TRUE(decoded.error().text.starts_with("node a at h:1 uses cluster version 3"))

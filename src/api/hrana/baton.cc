@@ -25,7 +25,8 @@ constexpr std::int64_t kChangesMax = std::int64_t{1} << 62U;
 
 bool is_session_pragma(std::string_view name, std::string_view value) {
   const sql::PragmaRule rule = sql::rule_of_pragma(name, true);
-  return (rule == sql::PragmaRule::for_request || rule == sql::PragmaRule::for_write_request) &&
+  return (rule == sql::PragmaRule::for_request || rule == sql::PragmaRule::for_write_request ||
+          rule == sql::PragmaRule::for_stream) &&
          name != "foreign_keys" && value.size() <= kPragmaValueBytesMax && !value.contains('\0');
 }
 

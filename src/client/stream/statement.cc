@@ -69,7 +69,9 @@ void classify_pragma(Statement& statement, Words words) {
                        "recursive_triggers", "reverse_unordered_selects", "short_column_names",
                        "trusted_schema"});
   const bool has_value = words.size() > 2;
-  if (has_value && (can_toggle || is_one_of(name, {"analysis_limit", "query_only"}))) {
+  const bool is_other_setting =
+      is_one_of(name, {"analysis_limit", "lockstep_dqs_ddl", "lockstep_dqs_dml", "query_only"});
+  if (has_value && (can_toggle || is_other_setting)) {
     const std::string& value = words[words[2] == "+" && words.size() > 3 ? 3 : 2];
     statement.turns_on = is_one_of(value, {"on", "true", "yes"}) ||
                          std::strtol(value.c_str(), nullptr, value.starts_with("0x") ? 16 : 10) > 0;

@@ -268,6 +268,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   work->reserved = reserved_keys(&guest);
   work->only_describes = step.kind == Step::Kind::describe;
   work->is_read_only = step.is_read_only;
+  work->has_quoting_pragmas = consensus_.cluster_version() >= wire::kQuotingVersion;
   work->expects_transaction = step.expects_transaction;
   work->keeps_writer = step.is_handover() || (step.key && !step.commands.empty());
   work->is_observed = options_.observer != nullptr;

@@ -177,7 +177,8 @@ Result<StatementOutcome> ConnectionReader::read_single(const wire::Statement& te
   const TrustScope trust(connection_->authorizer(), is_control ? Trust::alone : Trust::reader);
   SingleStatement single(*connection_, &cache, text);
   StatementOutcome outcome;
-  if (const int code = single.prepare_for(read.state); code != SQLITE_OK) {
+  if (const int code = single.prepare_for(read.state, read.has_quoting_pragmas);
+      code != SQLITE_OK) {
     TRY_ASSIGN(outcome.result, failed_read(code, found));
     return outcome;
   }

@@ -98,7 +98,8 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
     wire::Stamp stamp = work.stamp;
     stamp.now = statement.stamp.now;
     stamp.seed = statement.stamp.seed;
-    RequestRunner::StreamMode mode{.is_read_only = statement.is_read || work.is_read_only};
+    RequestRunner::StreamMode mode{.is_read_only = statement.is_read || work.is_read_only,
+                                   .has_quoting_pragmas = work.has_quoting_pragmas};
     if (!LOCKSTEP_BUG(repeat_draws_new_rowids)) mode.keys = statement.keys;
     TRY_ASSIGN(const ExecutedStatement executed,
                run_traced(statement.command, stamp, mode, work.is_observed && !statement.is_read,
@@ -131,7 +132,9 @@ Status WriteSession::run_for_stream(const StreamStatement& statement, const Stre
   if (concurrent_) concurrent_->changes.begin_statement(work.locked.rows);
   TRY_ASSIGN(ExecutedStatement executed,
              run_traced(statement.command, statement.stamp,
-                        {.only_describes = work.only_describes, .is_read_only = work.is_read_only},
+                        {.only_describes = work.only_describes,
+                         .is_read_only = work.is_read_only,
+                         .has_quoting_pragmas = work.has_quoting_pragmas},
                         work.is_observed && !work.only_describes, progress, batch));
   progress.executed.push_back(std::move(executed));
   note_concurrency(progress);

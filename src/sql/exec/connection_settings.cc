@@ -14,6 +14,20 @@
 #include "sql/util/schema_text.h"
 
 namespace lockstep::sql {
+namespace {
+
+// Sets a setting for quoting to 0 or 1, or leaves it with -1. Returns its value. A change makes
+// SQLite prepare every statement again. SQLite loads a schema with double-quoted strings anyway.
+bool configure_quoting(Connection& connection, std::string_view name, int value) {
+  if (LOCKSTEP_BUG(writer_accepts_quoted_strings) && connection.role() == Role::executor)
+    return true;
+  const int option = name == kQuotingInDdl ? SQLITE_DBCONFIG_DQS_DDL : SQLITE_DBCONFIG_DQS_DML;
+  int is_on = 0;
+  CHECK(sqlite3_db_config(connection.handle(), option, value, &is_on) == SQLITE_OK);
+  return is_on != 0;
+}
+
+}  // namespace
 
 bool can_restore_like() {
   return lockstep_sqlite3_has_internals != 0 && !extensions_replace_like();
@@ -26,7 +40,9 @@ Status ConnectionSettings::read_defaults() {
     if (name == kCaseSensitiveLike) continue;
     TRY_ASSIGN(defaults_[name], read(name));
   }
-  TRY_ASSIGN(defaults_["analysis_limit"], read("analysis_limit"));
+  for (const char* name : {"analysis_limit", kQuotingInDdl, kQuotingInDml}) {
+    TRY_ASSIGN(defaults_[name], read(name));
+  }
   return {};
 }
 
@@ -74,7 +90,15 @@ Status ConnectionSettings::set(const std::string& name, const PragmaValues& valu
   } else if (const auto found = defaults_.find(name); found != defaults_.end()) {
     value = found->second;
   }
-  return connection_.exec(("PRAGMA " + name + "=" + name_in_quotes(value)).c_str());
+  if (!is_quoting_setting(name))
+    return connection_.exec(("PRAGMA " + name + "=" + name_in_quotes(value)).c_str());
+  configure_quoting(connection_, name, value == "0" ? 0 : 1);
+  return {};
+}
+
+void ConnectionSettings::change_quoting(const std::string& name, bool is_on) {
+  connection_.authorizer().note_setting(name);
+  configure_quoting(connection_, name, is_on ? 1 : 0);
 }
 
 Status ConnectionSettings::restore_like() {
@@ -93,6 +117,8 @@ Status ConnectionSettings::defer_foreign_keys() {
 }
 
 Result<std::string> ConnectionSettings::read(const std::string& name) {
+  if (is_quoting_setting(name))
+    return std::string(configure_quoting(connection_, name, -1) ? "1" : "0");
   // This PRAGMA can only be set.
   if (name == kCaseSensitiveLike) return connection_.value_of("SELECT 'a' NOT LIKE 'A'");
   return connection_.value_of(("PRAGMA " + name).c_str());

@@ -40,6 +40,8 @@ class ConnectionSettings {
   // Switches defer_foreign_keys on, as a client would. SQLite switches it off when a transaction
   // ends, even that of a single statement of the node's own. So call this just before the client's.
   Status defer_foreign_keys();
+  // Changes a setting for quoting, as a client's PRAGMA would if SQLite had one.
+  void change_quoting(const std::string& name, bool is_on);
   // Asks SQLite for the value of a setting.
   Result<std::string> read(const std::string& name);
 

@@ -60,6 +60,7 @@ class RequestRunner {
   struct StreamMode {
     bool only_describes = false;
     bool is_read_only = false;
+    bool has_quoting_pragmas = false;
     // For a statement that is repeated: the rowids of its earlier run
     // (sql/stream/generated_keys.h).
     std::span<const GeneratedKey> keys = {};

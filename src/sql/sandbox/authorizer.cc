@@ -239,7 +239,8 @@ int Authorizer::decide_pragma(const Action& action) {
   const PragmaRule rule = rule_of_pragma(name, action.has_second);
   if (rule == PragmaRule::refuse) return refuse("disallowed pragma: " + name);
   if (first_word_ == "pragma" && pragma_.empty()) {
-    if (rule == PragmaRule::for_request || rule == PragmaRule::for_write_request) {
+    if (rule == PragmaRule::for_request || rule == PragmaRule::for_write_request ||
+        rule == PragmaRule::for_stream) {
       setting_ = name;
       setting_value_ = action.second;
     }

@@ -83,6 +83,7 @@ PragmaRule rule_of_pragma(std::string_view name, bool has_value) {
   if (name == "foreign_keys" ||
       std::ranges::find(kRequestFlags, name, &RequestFlag::name) != kRequestFlags.end())
     return if_set(PragmaRule::for_request);
+  if (is_quoting_setting(name)) return if_set(PragmaRule::for_stream);
   if (name == "application_id" || name == "user_version") return if_set(PragmaRule::write);
   if (name == "incremental_vacuum") return PragmaRule::write;
   if (name == "optimize") return PragmaRule::optimize;
@@ -97,6 +98,7 @@ std::vector<std::string_view> request_flags() {
 }
 
 bool is_on_by_default(std::string_view name) {
+  if (is_quoting_setting(name)) return true;
   return std::ranges::any_of(
       kRequestFlags, [name](const RequestFlag& flag) { return flag.name == name && flag.is_on; });
 }
@@ -111,6 +113,21 @@ bool is_like_pragma(std::string_view sql) {
   token = tokens.next();
   if (tokens.next() == ".") token = tokens.next();
   return is_named(token, "case_sensitive_like");
+}
+
+bool sets_quoting(std::string_view sql) {
+  Tokens tokens(sql);
+  std::string_view token = tokens.next();
+  while (token == ";") token = tokens.next();
+  if (!is_named(token, "pragma")) return false;
+  std::string_view name = tokens.next();
+  token = tokens.next();
+  if (token == ".") {
+    name = tokens.next();
+    token = tokens.next();
+  }
+  return (is_named(name, kQuotingInDdl) || is_named(name, kQuotingInDml)) &&
+         (token == "=" || token == "(");
 }
 
 }  // namespace lockstep::sql

@@ -16,9 +16,18 @@ enum class PragmaRule : std::uint8_t {
   optimize,           // It may run ANALYZE.
   for_request,        // A setting that lasts until the end of the request.
   for_write_request,  // The same, but ignored in a read.
+  for_stream,         // A setting that SQLite has no PRAGMA for. Only a stream can use it.
   ignore,
   refuse,  // It would reach outside the database.
 };
+
+// The `for_stream` settings: SQLITE_DBCONFIG_DQS_DDL and SQLITE_DBCONFIG_DQS_DML, which say whether
+// a double-quoted word that names no column is a string. They need wire::kQuotingVersion.
+inline constexpr char kQuotingInDdl[] = "lockstep_dqs_ddl";
+inline constexpr char kQuotingInDml[] = "lockstep_dqs_dml";
+[[nodiscard]] inline bool is_quoting_setting(std::string_view name) {
+  return name == kQuotingInDdl || name == kQuotingInDml;
+}
 
 // Setting one of these is ignored. SQLite responds to that with the value in effect, and so does a
 // stream.
@@ -38,5 +47,7 @@ inline constexpr auto kPragmasThatReport = std::to_array<std::string_view>(
 // Whether the first statement of `sql` is PRAGMA case_sensitive_like, or its EXPLAIN. SQLite can
 // carry that out only while no other statement is active.
 [[nodiscard]] bool is_like_pragma(std::string_view sql);
+// Whether the first statement of `sql` gives a value to one of the settings for quoting.
+[[nodiscard]] bool sets_quoting(std::string_view sql);
 
 }  // namespace lockstep::sql

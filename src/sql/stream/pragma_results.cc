@@ -23,16 +23,6 @@ int take_base(std::string_view& number) {
   return 16;
 }
 
-// SQLite reads a number of up to 31 bits, and tests only its lowest byte.
-bool is_switched_on(std::string_view value) {
-  const std::string word = to_lower(value);
-  if (word == "on" || word == "yes" || word == "true") return true;
-  const int base = take_base(value);
-  std::int32_t number = 0;
-  std::from_chars(value.begin(), value.end(), number, base);
-  return number > 0 && number % 256 != 0;
-}
-
 // The text before the PRAGMA's value, or "" if it has none.
 std::string without_pragma_value(std::string_view sql) {
   Tokens tokens(sql);
@@ -43,12 +33,27 @@ std::string without_pragma_value(std::string_view sql) {
 
 }  // namespace
 
+// SQLite reads a number of up to 31 bits, and tests only its lowest byte.
+bool is_switched_on(std::string_view value) {
+  const std::string word = to_lower(value);
+  if (word == "on" || word == "yes" || word == "true") return true;
+  const int base = take_base(value);
+  std::int32_t number = 0;
+  std::from_chars(value.begin(), value.end(), number, base);
+  return number > 0 && number % 256 != 0;
+}
+
 std::string substitute_for_pragma(Connection& connection, std::string_view sql,
                                   const StreamState& state) {
   const Authorizer& authorizer = connection.authorizer();
   const std::string& name = authorizer.pragma();
   if (name.empty()) return "";
   if (name == "wal_checkpoint") return kNoCheckpoint;
+  if (is_quoting_setting(name)) {
+    const bool is_on = authorizer.setting().empty() ? connection.settings().read(name) == "1"
+                                                    : is_switched_on(authorizer.setting_value());
+    return fmt::format("SELECT {:d} AS {}", is_on, name);
+  }
   if (std::ranges::find(kPragmasThatReport, name) != kPragmasThatReport.end())
     return without_pragma_value(sql);
   if (connection.role() != Role::reader ||

@@ -126,7 +126,7 @@ Result<StatementOutcome> RequestRunner::run_single(const wire::Command& command,
                                                    StreamState& state) {
   const StreamMode& mode = stream_mode_;
   SingleStatement single(connection_, &cache_, command.statements.front());
-  const int code = single.prepare_for(state);
+  const int code = single.prepare_for(state, mode.has_quoting_pragmas);
   if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());
   StatementOutcome outcome;
   if (code != SQLITE_OK) {

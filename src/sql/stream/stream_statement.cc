@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "sql/sandbox/pragma_policy.h"
 #include "sql/stream/pragma_results.h"
@@ -76,10 +77,15 @@ int SingleStatement::resume_deferral(const StreamState& state) {
   return sqlite3_extended_errcode(connection_.handle());
 }
 
-int SingleStatement::prepare_for(const StreamState& state) {
+int SingleStatement::prepare_for(const StreamState& state, bool has_quoting_pragmas) {
   if (const int resumed = resume_deferral(state); resumed != SQLITE_OK) return resumed;
   const int code = prepare();
   if (code != SQLITE_OK || statement_.get() == nullptr || !preparer_.at_end()) return code;
+  // A stream that already has the setting proves the cluster version to a node that lags.
+  const std::string& pragma = connection_.authorizer().pragma();
+  if (is_quoting_setting(pragma) && !has_quoting_pragmas && !state.pragmas.contains(pragma) &&
+      !LOCKSTEP_BUG(quoting_set_too_early))
+    return code;
   setting_ = connection_.authorizer().setting();
   if (!setting_.empty()) setting_value_ = connection_.authorizer().setting_value();
   if (setting_ == "analysis_limit" && !analysis_limit_of(setting_value_)) setting_.clear();
@@ -140,7 +146,11 @@ std::optional<std::string> SingleStatement::bind() {
 
 void SingleStatement::note_setting(StreamState& state) {
   if (setting_.empty()) return;
-  if (setting_ != "foreign_keys") {
+  if (is_quoting_setting(setting_)) {
+    const bool is_on = is_switched_on(setting_value_);
+    connection_.settings().change_quoting(setting_, is_on);
+    state.pragmas.insert_or_assign(setting_, is_on ? "1" : "0");
+  } else if (setting_ != "foreign_keys") {
     // A reader ignores the settings that only affect writes, so it has only the client's text.
     const bool has_acted = connection_.role() != Role::reader ||
                            rule_of_pragma(setting_, true) == PragmaRule::for_request;

@@ -22,8 +22,8 @@ class SingleStatement {
   int prepare();
   // The same, for a statement that will be run or described. A PRAGMA may be replaced by one with
   // the stream's results (sql/stream/pragma_results.h). Precondition: the connection uses the
-  // stream's settings.
-  int prepare_for(const StreamState& state);
+  // stream's settings. Without `has_quoting_pragmas`, those are ignored like any unknown PRAGMA.
+  int prepare_for(const StreamState& state, bool has_quoting_pragmas);
   [[nodiscard]] Statement& statement() { return statement_; }
   // The rest needs a successful prepare_for(). This returns the result if the statement is not to
   // be stepped: there is none or more than one, it is only described, or its parameters do not fit.

@@ -11,6 +11,7 @@
 #include "sql/sandbox/bounded.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
+#include "sql/util/tokens.h"
 #include "sql/vectors/distance.h"
 #include "sql/vectors/index_text.h"
 #include "sql/vectors/value.h"
@@ -87,6 +88,30 @@ Searched<std::string> name_of_rowid(sqlite3* db, std::string_view index, std::st
                      "the columns rowid, _rowid_ and oid hide the rowid; rename one of them");
 }
 
+// In an index, a double-quoted word that names no column is a string. A query takes it for one only
+// if the connection allows that, so this returns the condition with such words in single quotes.
+Searched<std::string> with_plain_strings(sqlite3* db, std::string_view table,
+                                         std::string_view where) {
+  if (!where.contains('"')) return std::string(where);
+  TRY_ASSIGN(std::vector<std::string> columns, names_from(db, "table_xinfo", table, 1));
+  columns.insert(columns.end(), {"rowid", "_rowid_", "oid"});
+  std::ranges::sort(columns);
+  std::string text;
+  std::size_t copied = 0;
+  Tokens tokens(where);
+  for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next()) {
+    if (!token.starts_with('"')) continue;
+    const std::string word = bare_name(token);
+    const std::string_view next = Tokens(tokens).next();
+    if (next == "." || next == "(" || std::ranges::binary_search(columns, to_lower(word))) continue;
+    text.append(where.substr(copied, tokens.begin() - copied)).append(" '");
+    for (const char c : word) text.append(c == '\'' ? 2 : 1, c);
+    text += "' ";
+    copied = tokens.end();
+  }
+  return text.append(where.substr(copied));
+}
+
 Searched<Scan> prepare_scan(sqlite3* db, std::string_view index) {
   TRY_ASSIGN(const NestedQuery found, find_index(db, index));
   const std::string table = name_in_quotes(content_of(sqlite3_column_value(found.get(), 0)));
@@ -100,11 +125,11 @@ Searched<Scan> prepare_scan(sqlite3* db, std::string_view index) {
     return wrong_index(index, "its table must have a rowid, or a primary key of one column");
   TRY_ASSIGN(const std::string id,
              key.empty() ? name_of_rowid(db, index, table) : name_in_quotes(key[0]));
-  TRY_ASSIGN(
-      NestedQuery rows,
-      prepare_nested(db, fmt::format("SELECT {}, {} FROM main.{} {} {}", id, text->column, table,
-                                     LOCKSTEP_BUG(search_ignores_where) ? "" : text->where,
-                                     key.empty() ? "" : "ORDER BY 1")));
+  TRY_ASSIGN(const std::string where, with_plain_strings(db, table, text->where));
+  TRY_ASSIGN(NestedQuery rows,
+             prepare_nested(db, fmt::format("SELECT {}, {} FROM main.{} {} {}", id, text->column,
+                                            table, LOCKSTEP_BUG(search_ignores_where) ? "" : where,
+                                            key.empty() ? "" : "ORDER BY 1")));
   const char* const declared = sqlite3_column_decltype(rows.get(), 1);
   const std::optional<Shape> shape = shape_of_column(declared == nullptr ? "" : declared);
   if (!shape)

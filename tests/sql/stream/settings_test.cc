@@ -75,6 +75,24 @@ TEST_F(ClientSettings, none_costs_the_connection_or_outlasts_its_client) {
   EXPECT_FALSE(rig.write({"CREATE INDEX matches ON t(a LIKE 'x')"}).contains('!'));
 }
 
+TEST_F(ClientSettings, double_quoted_strings_can_be_turned_off_only_from_cluster_version_4) {
+  StreamRig rig({"CREATE TABLE t(a)"});
+  for (const bool has_version : {false, true}) {
+    StreamWork work = rig.job({.begins = true}, {"PRAGMA lockstep_dqs_dml = off", "ROLLBACK"});
+    work.has_quoting_pragmas = has_version;
+    const StreamProgress progress = rig.run(work);
+    state_ = progress.state;
+    EXPECT_EQ(std::holds_alternative<Rows>(progress.executed.at(0).outcome.result.outcome),
+              has_version);
+    EXPECT_EQ(state_.pragmas.empty(), !has_version);
+    EXPECT_EQ(run(rig, R"(DELETE FROM t WHERE "b" <> 1)").contains("no such column"), has_version);
+    EXPECT_FALSE(rig.write({R"(DELETE FROM t WHERE "b" <> 1)"}).contains('!'));
+  }
+  // The state shows the version to a node that has not learned of it yet.
+  run(rig, "PRAGMA lockstep_dqs_dml = on");
+  EXPECT_EQ(state_.pragmas, (PragmaValues{{"lockstep_dqs_dml", "1"}}));
+}
+
 constexpr char kIndexWithLike[] = "CREATE INDEX matches ON t(a) WHERE a LIKE 'a%'";
 
 // SQLite calls that index malformed if it loads the schema under case_sensitive_like.

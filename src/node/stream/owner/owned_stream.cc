@@ -11,6 +11,7 @@
 #include "node/stream/owner/statement_rules.h"
 #include "node/stream/step_position.h"
 #include "node/write/applier.h"
+#include "sql/sandbox/pragma_policy.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::node {
@@ -87,7 +88,11 @@ void OwnedStream::dispatch() {
   const bool writes = executes && (sql::is_writing_word(word) || sql::is_transaction_word(word));
   if (transaction_.is_read_only() && writes && !sql::is_transaction_word(word))
     return reply(std::unexpected(write_in_read_only()));
-  if (writes || state_.has_connection) return write();
+  // The record begins with the settings at the first write, which its earlier reads must have had.
+  const bool outdates_reads = executes && record_ && word == "pragma" &&
+                              !transaction_.is_read_only() && sql::sets_quoting(text) &&
+                              services_.node.consensus.cluster_version() >= wire::kQuotingVersion;
+  if (writes || outdates_reads || state_.has_connection) return write();
   read();
 }
 

@@ -105,7 +105,7 @@ void StreamReader::query(const JobPtr& job) {
   wire::stamp_command(job->command, stamp);
   const auto read = std::make_shared<sql::StreamRead>(
       job->state, job->snapshot != nullptr ? job->snapshot->connection.get() : nullptr,
-      job->only_describes);
+      job->only_describes, node_.consensus.cluster_version() >= wire::kQuotingVersion);
   auto done = [job, read, stamp](const Result<Answer>& answer) {
     if (!answer) return job->done(std::unexpected(answer.error()));
     if (!read->outcome || job->demand->has_ended())
