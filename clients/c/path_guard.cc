@@ -38,6 +38,8 @@ Response PathGuard::run(const client::Statement& statement,
   drops_.before(statement, in_transaction());
   if (kind != Kind::toggle && kind != Kind::rollback && kind != Kind::rollback_to)
     if (Verdict checked = check_marker(statement); !checked.is_ok()) return {std::move(checked)};
+  if (database_.settings.is_disposable)
+    if (auto handled = view_deletion_.run(statement, send_)) return *std::move(handled);
   Response response = proceed();
   if (response.verdict.is_ok()) drops_.after(statement, in_transaction());
   return response;

@@ -8,6 +8,7 @@
 #include "drop_guard.h"
 #include "marker_watch.h"
 #include "request.h"
+#include "view_deletion.h"
 
 namespace lockstep::library {
 
@@ -33,6 +34,7 @@ class PathGuard {
   const Send send_;
   std::optional<MarkerWatch> watch_;  // A path of LOCKSTEP_DATABASES has none.
   DropGuard drops_;
+  ViewDeletion view_deletion_;
 };
 
 }  // namespace lockstep::library

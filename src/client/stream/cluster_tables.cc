@@ -60,6 +60,7 @@ Outcome ClusterTables::wait_until_ready() {
 }
 
 Outcome ClusterTables::drop_all() {
+  options_ = {.timeout = options_.timeout};
   stream_.set_later(Statement("PRAGMA foreign_keys=0"));
   for (int attempt = 1;; ++attempt) {
     Outcome outcome = try_to_drop_all();

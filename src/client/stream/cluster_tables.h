@@ -22,8 +22,10 @@ class ClusterTables {
   // -auto-restore reads as empty, so the call waits for that.
   std::expected<bool, Outcome> exist();
   // Drops all tables and views, and zeroes user_version and application_id, in one transaction.
+  // It ignores `options.waiting`, so none of the program's handlers runs under the caller's lock.
   Outcome drop_all();
 
+  [[nodiscard]] Duration timeout() const { return options_.timeout; }
   // The ID of a cluster that is known to be past its -auto-restore, or "".
   [[nodiscard]] const std::string& ready_id() const { return ready_id_; }
 

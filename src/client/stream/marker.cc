@@ -14,6 +14,8 @@
 #include <tuple>
 #include <utility>
 
+#include "base/duration.h"
+#include "client/stream/backoff.h"
 #include "client/stream/marker_format.h"
 #include "client/stream/path_names.h"
 
@@ -230,12 +232,18 @@ Status Marker::remove_if_unchanged() {
   return {};
 }
 
-Status Marker::with_locked_note(const std::function<void()>& action) const {
+Status Marker::with_locked_note(Duration timeout, const std::function<void()>& action) const {
   // NFS gives an exclusive lock only to a writer.
   const RawFile note(note_, ::access(note_.c_str(), W_OK) == 0 ? O_RDWR : O_RDONLY);
   if (!note) return errno == ENOENT ? Status{} : cannot_access("open", note_);
-  while (::flock(note.get(), LOCK_EX) != 0)
-    if (errno != EINTR) return cannot_access("lock", note_);
+  for (Backoff backoff(timeout); ::flock(note.get(), LOCK_EX | LOCK_NB) != 0;) {
+    if (errno != EWOULDBLOCK) return cannot_access("lock", note_);
+    if (!backoff.wait(-1))
+      return fail(Errc::busy,
+                  "the reset of the cluster of " + path_ + " has held the lock on " + note_ +
+                      " for " + to_string(timeout) +
+                      ". Check the cluster, and the other processes that use this path");
+  }
   struct stat locked{};
   struct stat current{};
   if (::fstat(note.get(), &locked) == 0 && ::stat(note_.c_str(), &current) == 0 &&

@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "base/time.h"
 
 namespace lockstep::client {
 
@@ -46,8 +47,10 @@ class Marker {
   [[nodiscard]] Status remove_note() const;
   // Removes the marker and the note, unless PATH has changed since is_present() last returned true.
   Status remove_if_unchanged();
-  // Calls `action` under an exclusive lock on the note, unless the note is gone by then.
-  [[nodiscard]] Status with_locked_note(const std::function<void()>& action) const;
+  // Calls `action` under an exclusive lock on the note, unless the note is gone by then. The wait
+  // is limited, because a program can keep the lock by jumping out of a signal handler.
+  [[nodiscard]] Status with_locked_note(Duration timeout,
+                                        const std::function<void()>& action) const;
 
  private:
   [[nodiscard]] std::string spare_note() const;

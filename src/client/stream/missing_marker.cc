@@ -29,7 +29,7 @@ Round without_tables(Marker& marker, bool has_note) {
 // can create a table that this would drop.
 Round reset_cluster(Marker& marker, ClusterTables& tables) {
   Round round;
-  const Status locked = marker.with_locked_note([&] {
+  const Status locked = marker.with_locked_note(tables.timeout(), [&] {
     const Result<bool> is_present = marker.is_present();
     if (!is_present) {
       round = file_failure(is_present.error());
