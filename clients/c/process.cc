@@ -104,9 +104,11 @@ Result<Database*> find_database(const std::string& path, bool is_read_only) {
             paths.error().text);
   std::string listed;
   for (const client::DatabasePath& entry : paths->databases) {
-    const std::string place = entry.place_of(path);
-    if (!entry.is_file) TRY(client::prepare_directory(place.empty() ? entry.place() : place));
-    if (!place.empty()) return use_database(entry, place);
+    if (!entry.is_file) TRY(client::prepare_directory(entry.place()));
+    if (const std::string place = entry.place_of(path); !place.empty()) {
+      if (!entry.is_file && place != entry.place()) TRY(client::prepare_directory(place));
+      return use_database(entry, place);
+    }
     listed += (listed.empty() ? "" : ", ") + entry.path;
   }
   if (is_read_only || paths->is_local(path)) return nullptr;

@@ -18,20 +18,27 @@ class MarkerAtStart {
         tables_(cluster_, {.timeout = database.addresses.timeout}, "", warn) {}
 
   Status prepare() {
-    TRY_ASSIGN(bool is_present, marker_.is_present());
-    // Each seed has a new cluster, which the marker of the seed before must not describe.
-    if (is_present && client::is_under_simulator()) {
-      const auto has_tables = tables_.exist();
-      if (!has_tables) return fail(Errc::refused, cannot_ask(has_tables.error()));
-      if (!*has_tables) TRY(marker_.remove_if_unchanged());
-      TRY_ASSIGN(is_present, marker_.is_present());
-    }
+    TRY_ASSIGN(const bool is_present, marker_.is_present());
+    if (client::is_under_simulator()) return prepare_for_seed();
     if (!is_present) return prepare_missing();
     marker_.complete();
     return {};
   }
 
  private:
+  // Each seed has a new cluster, which the files of the seed before must not describe. The requests
+  // must not depend on those files either, or a failure would not replay.
+  Status prepare_for_seed() {
+    const auto has_tables = tables_.exist();
+    if (!has_tables) return fail(Errc::refused, cannot_ask(has_tables.error()));
+    if (!*has_tables) {
+      TRY(marker_.remove_stale_files());
+      return marker_.keep_other_sqlites_out();
+    }
+    TRY_ASSIGN(const bool is_present, marker_.is_present());
+    return !is_present && marker_.has_note() ? prepare_missing() : write_first();
+  }
+
   Status prepare_missing() {
     TRY(marker_.check_no_old_log());
     // This also finds a folder that is missing or read-only, without waiting for the cluster.

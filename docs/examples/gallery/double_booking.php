@@ -2,7 +2,7 @@
 
 // Two processes book the same seat, through PHP's own SQLite driver:
 //   lockstep-sim test --seeds 1..20 -- \
-//     lockstep run --database app.db -- php double_booking.php app.db
+//     lockstep run --file app.db -- php double_booking.php app.db
 //
 // Bug: each sees that the seat is free, and then books it in a separate statement.
 // Correction (--fixed): one transaction checks and books, and runs again if it fails.

@@ -1,7 +1,7 @@
 # frozen_string_literal: true
 
 # Two processes withdraw from one account, through Ruby's own SQLite driver:
-#   lockstep-sim test --seeds 1..20 -- lockstep run --database app.db -- ruby overdraft.rb app.db
+#   lockstep-sim test --seeds 1..20 -- lockstep run --file app.db -- ruby overdraft.rb app.db
 #
 # Bug: each checks the balance before its transaction begins, so both can spend the same money.
 # Correction (--fixed): the check is part of the transaction.

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "base/duration.h"
+#include "client/waiter.h"
 
 namespace lockstep::client {
 namespace {
@@ -17,6 +18,18 @@ constexpr char kDropStatementsQuery[] =
     "WHERE type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' ORDER BY rootpage";
 constexpr Duration kQuietWait = seconds(2);
 constexpr int kDropAttempts = 5;
+
+// Keeps the program's handlers from running, and so from leaving a transaction or a lock behind.
+class WithoutWaiter {
+ public:
+  WithoutWaiter() { Waiter::set_current(nullptr); }
+  ~WithoutWaiter() { Waiter::set_current(waiter_); }
+  WithoutWaiter(const WithoutWaiter&) = delete;
+  WithoutWaiter& operator=(const WithoutWaiter&) = delete;
+
+ private:
+  Waiter* const waiter_ = Waiter::current();
+};
 
 }  // namespace
 
@@ -39,9 +52,13 @@ std::expected<bool, Outcome> ClusterTables::exist() {
 
 std::expected<bool, Outcome> ClusterTables::query() {
   bool has_row = false;
-  Outcome outcome = run_patiently(Statement(kAnyTableQuery), [&](StatementResult&& result) {
+  const Statement statement(kAnyTableQuery);
+  const Stream::Receiver receiver = [&](StatementResult&& result) {
     has_row = result.rows.width() > 0;
-  });
+  };
+  // A waiter warns of an unreachable cluster itself.
+  Outcome outcome = Waiter::current() != nullptr ? stream_.run(statement, receiver, options_)
+                                                 : run_patiently(statement, receiver);
   if (!outcome) return std::unexpected(std::move(outcome));
   return has_row;
 }
@@ -54,13 +71,14 @@ Outcome ClusterTables::wait_until_ready() {
     if (answer && answer->status == 200) return {};
   }
   Outcome locked = run_patiently(Statement("BEGIN IMMEDIATE"));
+  const WithoutWaiter undisturbed;
   stream_.rollback();
   // A user who may not write cannot harm the restored tables.
   return locked.code == "SQLITE_AUTH" ? Outcome{} : locked;
 }
 
 Outcome ClusterTables::drop_all() {
-  options_ = {.timeout = options_.timeout};
+  const WithoutWaiter undisturbed;
   stream_.set_later(Statement("PRAGMA foreign_keys=0"));
   for (int attempt = 1;; ++attempt) {
     Outcome outcome = try_to_drop_all();

@@ -22,7 +22,7 @@ class ClusterTables {
   // -auto-restore reads as empty, so the call waits for that.
   std::expected<bool, Outcome> exist();
   // Drops all tables and views, and zeroes user_version and application_id, in one transaction.
-  // It ignores `options.waiting`, so none of the program's handlers runs under the caller's lock.
+  // None of the program's handlers runs meanwhile, so the caller may hold a lock.
   Outcome drop_all();
 
   [[nodiscard]] Duration timeout() const { return options_.timeout; }

@@ -223,9 +223,9 @@ Status Marker::remove_note() const {
   return {};
 }
 
-Status Marker::remove_if_unchanged() {
-  struct stat found{};
-  if (!verified_ || ::stat(path_.c_str(), &found) != 0 || !is_same_version(*verified_, found))
+Status Marker::remove_stale_files() {
+  if (struct stat found{}; ::stat(path_.c_str(), &found) == 0 && found.st_size > 0 &&
+                           !(verified_ && is_same_version(*verified_, found)))
     return {};
   TRY(remove_note());
   if (::unlink(path_.c_str()) != 0 && errno != ENOENT) return cannot_access("delete", path_);

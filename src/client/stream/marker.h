@@ -45,10 +45,10 @@ class Marker {
   // Creates an empty PATH, as opening a database file does.
   [[nodiscard]] Status create_empty() const;
   [[nodiscard]] Status remove_note() const;
-  // Removes the marker and the note, unless PATH has changed since is_present() last returned true.
-  Status remove_if_unchanged();
-  // Calls `action` under an exclusive lock on the note, unless the note is gone by then. The wait
-  // is limited, because a program can keep the lock by jumping out of a signal handler.
+  // Removes PATH and the note, unless PATH has been written since the last call of is_present().
+  Status remove_stale_files();
+  // Calls `action` under an exclusive lock on the note, unless the note is gone by then.
+  // Errc::busy: another process has kept the lock for `timeout`.
   [[nodiscard]] Status with_locked_note(Duration timeout,
                                         const std::function<void()>& action) const;
 

@@ -20,7 +20,7 @@ INTERPRETERS = {".rb": "ruby", ".php": "php"}  # Their programs use the SQLite l
 def with_library(scratch: Path, *command: str) -> list[str]:
     """Puts `command` under `lockstep run`, with the database's path as its next argument."""
     path = str(scratch / "app.db")
-    return [str(SIM.with_name("lockstep")), "run", "--database", path, "--", *command, path]
+    return [str(SIM.with_name("lockstep")), "run", "--file", path, "--", *command, path]
 
 
 @dataclass(frozen=True)
