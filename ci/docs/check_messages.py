@@ -90,8 +90,8 @@ def occurs(message: str, sources: list[str]) -> bool:
 
 def check(root: Path, more_sources: list[Path]) -> tuple[int, list[tuple[str, str]]]:
     """Returns the number of quoted messages, and the page and text of each that no source has."""
-    files = [file for top in ("src", "sim", "chaos") for file in (root / top).rglob("*")
-             if file.suffix in (".cc", ".h", ".inc")]
+    files = [file for top in ("src", "sim", "chaos", "clients/c")
+             for file in (root / top).rglob("*") if file.suffix in (".c", ".cc", ".h", ".inc")]
     sources = [literals_in(file.read_text()) for file in files + more_sources]
     count = 0
     missing = []
