@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 
+#include <exception>
 #include <utility>
 
 #include "background.h"
@@ -32,9 +33,18 @@ Caller::Caller(sqlite3* db, std::shared_ptr<Session> session)
 Caller::~Caller() {
   check_process();
   if (is_orphan_) return;  // The process keeps the session, which must not even be destroyed.
-  if (pending_ && pending_->result.valid()) {
-    interrupt();
-    pending_->result.wait();
+  if (pending_ && pending_->result.valid() && !cancel() && pending_) {
+    const std::shared_future result = pending_->result.share();
+    try {
+      in_background([session = session_, stop = stop_, result] {
+        result.wait();
+        session->close();
+        remove_session(session);
+      });
+      return;
+    } catch (const std::exception&) {
+      result.wait();
+    }
   }
   session_->close();
   remove_session(session_);
@@ -77,10 +87,13 @@ bool Caller::may_wait_for_writer(const client::Statement& statement) const {
 
 Caller::Ticket Caller::start(Request request) {
   check_process();
-  while (pending_) settle(last_ticket_);
+  for (int busy_calls = 0; pending_;) {
+    settle(last_ticket_);
+    call_busy_handler(last_ticket_, busy_calls);
+  }
   if (is_orphan_) return ++last_ticket_;
   // sqlite3_interrupt() sets its flag before it writes to the pipe, so none is lost here.
-  stop_descriptor_ = stop_.reset();
+  stop_descriptor_ = stop_->reset();
   if (sqlite3_is_interrupted(db_) != 0) interrupt();
   const Callbacks callbacks = shim_callbacks(db_);
   Pending pending{.kind = request.statement.kind,
@@ -177,6 +190,18 @@ void Caller::settle(Ticket ticket) {
   }
 }
 
+// Returns whether the request's result is ready. A commit cannot end during an outage, and waiting
+// for it here would stop all of Ruby's threads: this may run in a finalizer, where the busy handler
+// must not be called.
+bool Caller::cancel() {
+  const Ticket ticket = last_ticket_;
+  interrupt();
+  pending_->thread = std::this_thread::get_id();
+  while (is_pending(ticket) && !wait_for_result(kBusyInterval))
+    if (session_->is_in_outage()) return false;
+  return is_pending(ticket);
+}
+
 // The verdict is kept, because a handler that was only slow still returns.
 void Caller::abandon() {
   using Kind = client::Statement::Kind;
@@ -184,12 +209,10 @@ void Caller::abandon() {
   const Kind kind = pending_->kind;
   const bool may_commit =
       was_in_transaction ? kind == Kind::commit || kind == Kind::release : kind == Kind::write;
-  const Ticket ticket = abandoned_ticket_ = last_ticket_;
+  abandoned_ticket_ = last_ticket_;
   abandoned_verdict_ = may_commit ? unknown_after_handler() : Verdict{SQLITE_INTERRUPT};
   if (pending_->result.valid()) {
-    interrupt();
-    while (is_pending(ticket) && !wait_for_result(kBusyInterval)) continue;
-    if (!is_pending(ticket)) return;
+    if (!cancel()) return;
     const auto [response, state] = pending_->result.get();
     if (!response.verdict.is_ok()) {
       abandoned_verdict_ = response.verdict;

@@ -34,7 +34,7 @@ class Caller {
   using Ticket = std::uint64_t;
 
   Caller(sqlite3* db, std::shared_ptr<Session> session);
-  // Rolls back an open transaction.
+  // Rolls back an open transaction. During an outage, it does not wait for an abandoned request.
   ~Caller();
   Caller(const Caller&) = delete;
   Caller& operator=(const Caller&) = delete;
@@ -43,14 +43,14 @@ class Caller {
   void enter();
   void leave();
   // These two need no lock, and are safe in a signal handler.
-  void interrupt() const { stop_.raise(); }
+  void interrupt() const { stop_->raise(); }
   [[nodiscard]] bool in_transaction() const { return in_transaction_; }
 
   // Throws std::system_error if the process has no descriptor or thread left.
   Ticket start(Request request);
   Response finish(Ticket ticket);
   // If that request is still under way, waits until its thread has taken the response, or cancels
-  // it if the thread has abandoned it.
+  // it if the thread has abandoned it. During an outage, the next start() waits for its end.
   void settle(Ticket ticket);
 
   [[nodiscard]] const Session::State& state() const { return state_; }
@@ -73,6 +73,7 @@ class Caller {
   std::optional<Session::Finished> run_here(Ticket ticket);
   std::optional<Session::Finished> await(Ticket ticket);
   bool wait_for_result(Duration limit);
+  bool cancel();
   void abandon();
   void check_process();
   void publish(const Session::State& state);
@@ -81,7 +82,7 @@ class Caller {
   const std::shared_ptr<Session> session_;
   int depth_ = 0;  // How often the mutex's holder has called enter().
   pid_t process_;
-  StopPipe stop_;
+  const std::shared_ptr<StopPipe> stop_ = std::make_shared<StopPipe>();
   int stop_descriptor_ = -1;
   std::atomic<bool> in_transaction_ = false;
   Session::State state_;

@@ -51,8 +51,8 @@ void OutageWatch::note_failure() {
   outage_.is_on = true;
 }
 
-void OutageWatch::note_end(const Verdict& verdict) {
-  if (is_served_) {
+void OutageWatch::note_end(const Verdict& verdict, bool uses_data) {
+  if (is_served_ && uses_data && verdict.is_ok()) {
     outage_.is_on = false;
     if (!has_failed()) outage_.has_warned = false;
   }

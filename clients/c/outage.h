@@ -19,7 +19,7 @@ struct Outage {
   static Outage& of(const Database& database);
 
   const Database& database;
-  std::atomic<bool> is_on = false;  // The latest attempt of any connection has failed.
+  std::atomic<bool> is_on = false;  // An attempt has failed, and no statement has run since.
   std::atomic<bool> has_warned = false;
 };
 
@@ -35,7 +35,8 @@ class OutageWatch {
   void note_response();
   void note_network_error(const std::string& cause);
   void note_failed_attempt(const std::string& cause);
-  void note_end(const Verdict& verdict);
+  // A statement that `uses_data` needs a quorum, so its success ends an outage.
+  void note_end(const Verdict& verdict, bool uses_data);
 
   [[nodiscard]] bool has_failed() const { return failing_since_.has_value(); }
   // Returns when warn_if_due() should be called next, or Clock::time_point::max().

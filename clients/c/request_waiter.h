@@ -49,7 +49,7 @@ class RequestWaiter final : public client::Waiter {
   // the mutex.
   void abandon();
   [[nodiscard]] std::thread::id thread() const { return thread_; }
-  void note_end(const Verdict& verdict) { watch_.note_end(verdict); }
+  void note_end(const Verdict& verdict, bool uses_data) { watch_.note_end(verdict, uses_data); }
 
   int poll(std::span<pollfd> entries, int timeout_ms) override;
   void note_probe(const HostPort& address) override { watch_.note_probe(address); }

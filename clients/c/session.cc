@@ -64,7 +64,9 @@ Session::Finished Session::run(const Request& request, int stop, BusyCall busy) 
     if (is_broken_) return;
     options_.waiting.stop = stop;
     Response response = run_checked(request);
-    waiter.note_end(response.verdict);
+    const client::Statement& statement = request.statement;
+    waiter.note_end(response.verdict, (statement.kind == Kind::read && statement.pragma.empty()) ||
+                                          statement.kind == Kind::write);
     finished = {std::move(response), note_state()};
   });
   if (finished) return *std::move(finished);

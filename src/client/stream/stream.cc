@@ -76,11 +76,6 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
       if (outcome) ++done;
       continue;
     }
-    if (first.kind == Statement::Kind::describe && is_open_ && !has_snapshot_ && !has_objects()) {
-      outcome = describe_apart(first, receiver, options);
-      if (outcome) ++done;
-      continue;
-    }
     const std::size_t size = batch_size(statements.subspan(done));
     Batch batch{statements.subspan(done, size), receiver};
     outcome = run_batch(batch, options);
@@ -142,14 +137,6 @@ std::optional<Outcome> Stream::run_locally(const Statement& statement) {
   return refusal;
 }
 
-// In the transaction itself, a description would open the snapshot before the first read.
-Outcome Stream::describe_apart(const Statement& statement, const Receiver& receiver,
-                               const CallOptions& options) {
-  Stream other(cluster_);
-  for (const Statement& each : pragmas_) other.set_later(each);
-  return other.run(statement, receiver, options);
-}
-
 Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
   using Kind = Statement::Kind;
   const Kind first = batch.rest.front().kind;
@@ -163,13 +150,9 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
     batch.commits = (first == Kind::commit && !ends_snapshot) ||
                     (first == Kind::release && began_with_savepoint_);
   } else {
-    has_snapshot_ = unsent_begin_ && unsent_begin_->kind != Kind::begin_deferred;
     began_with_savepoint_ = first == Kind::savepoint && !unsent_begin_;
     batch.commits = !unsent_begin_ && (first == Kind::read || first == Kind::write);
   }
-  has_snapshot_ |= std::ranges::any_of(batch.rest, [](const Statement& each) {
-    return each.kind == Kind::read || each.kind == Kind::write || each.kind == Kind::begin;
-  });
   if (record_ && (ends_snapshot || record_->is_stale() || !batch.rest.front().is_recordable ||
                   (batch.commits && record_->has_only_locked())))
     record_.reset();

@@ -63,7 +63,7 @@ class Stream {
               const CallOptions& options = {});
   Outcome run(const Statement& statement, const Receiver& receiver = {},
               const CallOptions& options = {});
-  // Compiles a statement with the current schema, and does not run it. This opens no snapshot.
+  // Compiles a statement with the current schema, and does not run it. It sends no unsent BEGIN.
   Outcome describe(std::string sql, StatementResult& description, const CallOptions& options = {});
   // These two save a request, because the statement goes with the next one, which also reports its
   // error. Precondition: the stream is idle.
@@ -103,8 +103,6 @@ class Stream {
   // These decide what to send, and what the caller is told (stream.cc).
   [[nodiscard]] std::size_t batch_size(std::span<const Statement> statements) const;
   std::optional<Outcome> run_locally(const Statement& statement);
-  Outcome describe_apart(const Statement& statement, const Receiver& receiver,
-                         const CallOptions& options);
   Outcome run_batch(Batch& batch, const CallOptions& options);
   Outcome outcome_of(const Reply& reply, const Call& call);
   void report_lost_objects(Outcome& outcome);
@@ -141,7 +139,6 @@ class Stream {
   std::optional<Record> record_;  // It has a value if the transaction can be repeated.
   bool began_with_savepoint_ = false;
   bool uses_writer_ = false;
-  bool has_snapshot_ = false;  // A statement has been sent that may have used the database.
   std::optional<Outcome> failure_;
 };
 

@@ -10,6 +10,8 @@
 #include <atomic>
 #include <csetjmp>
 #include <csignal>
+#include <cstdio>
+#include <cstdlib>
 #include <string>
 #include <thread>
 #include <vector>
@@ -199,6 +201,130 @@ TEST_F(Guest, a_transaction_stays_the_parents_after_fork) {
   EXPECT_EQ(status, 0);
   EXPECT_EQ(db.run("COMMIT"), SQLITE_OK);
   EXPECT_EQ(other.number(), 1);
+}
+
+TEST_F(Guest, preparing_a_statement_opens_no_snapshot) {
+  ASSERT_EQ(db.run("BEGIN"), SQLITE_OK);
+  sqlite3_stmt* const count = db.prepare("SELECT count(*) FROM g");
+  ASSERT_EQ(other.run("INSERT INTO g VALUES (1)"), SQLITE_OK);
+  ASSERT_EQ(sqlite3_step(count), SQLITE_ROW);
+  EXPECT_EQ(sqlite3_column_int(count, 0), 1);
+  sqlite3_finalize(count);
+  ASSERT_EQ(db.run("CREATE TABLE own(n); INSERT INTO own VALUES (7)"), SQLITE_OK);
+  EXPECT_EQ(db.number("SELECT n FROM own"), 7);
+  ASSERT_EQ(db.run("ROLLBACK"), SQLITE_OK);
+  EXPECT_EQ(db.run("SELECT n FROM own"), SQLITE_ERROR);
+}
+
+// No node listens at the address of down.db. The first read runs on this thread, and the second on
+// one of the library.
+TEST(Outage, a_read_calls_the_busy_handler_and_waits_even_if_that_gives_up) {
+  const Db down("down.db");
+  for (int read = 0; read < 2; ++read) {
+    int calls = 0;
+    sqlite3_busy_handler(
+        down,
+        [](void* counter, int) {
+          ++*static_cast<int*>(counter);
+          return 0;
+        },
+        &calls);
+    EXPECT_EQ(down.run("SELECT 1"), SQLITE_BUSY);
+    EXPECT_GT(calls, 1);
+  }
+}
+
+// A jump out of a request leaks its memory, and a signal handler that calls SQLite upsets the
+// thread sanitizer, so these cases run without sanitizers.
+struct Jump : Guest {
+  static inline sigjmp_buf target;
+  static inline sqlite3* used = nullptr;
+
+  // Runs `sql`, and `handler` as that of a signal while the request waits. Returns -1 for a jump.
+  int run_with_signal(const char* sql, void (*handler)(int)) {
+    used = db;
+    sqlite3_stmt* const statement = db.prepare(sql);
+    std::signal(SIGALRM, handler);
+    const itimerval timer{{}, {0, 200'000}};
+    if (sigsetjmp(target, 1) != 0) return -1;
+    ::setitimer(ITIMER_REAL, &timer, nullptr);
+    return sqlite3_step(statement);
+  }
+  static void jump(int) { siglongjmp(target, 1); }
+};
+
+TEST_F(Jump, a_connection_goes_on_after_a_jump_out_of_a_signal_handler) {
+  for (const bool has_busy_handler : {false, true}) {
+    if (has_busy_handler) sqlite3_busy_handler(db, [](void*, int) { return 1; }, nullptr);
+    EXPECT_EQ(run_with_signal(kEndlessRead, jump), -1);
+    EXPECT_GE(db.number(), 0);
+    ASSERT_EQ(other.run("BEGIN IMMEDIATE"), SQLITE_OK);
+    EXPECT_EQ(run_with_signal("BEGIN IMMEDIATE", jump), -1);
+    ASSERT_EQ(other.run("ROLLBACK"), SQLITE_OK);
+    EXPECT_EQ(db.run("INSERT INTO g VALUES (1)"), SQLITE_OK);
+    EXPECT_NE(sqlite3_get_autocommit(db), 0);
+  }
+  EXPECT_EQ(other.run("INSERT INTO g VALUES (1)"), SQLITE_OK);
+  EXPECT_EQ(other.number(), 3);
+}
+
+TEST_F(Jump, a_jump_out_of_a_signal_handler_fails_the_transaction) {
+  ASSERT_EQ(db.run("BEGIN; INSERT INTO g VALUES (1)"), SQLITE_OK);
+  EXPECT_EQ(run_with_signal(kEndlessRead, jump), -1);
+  EXPECT_EQ(db.run("INSERT INTO g VALUES (2)"), SQLITE_ABORT_ROLLBACK);
+  EXPECT_EQ(db.run("COMMIT"), SQLITE_ABORT_ROLLBACK);
+  EXPECT_EQ(db.run("ROLLBACK; INSERT INTO g VALUES (4)"), SQLITE_OK);
+  EXPECT_EQ(other.number(), 4);
+}
+
+TEST_F(Jump, a_signal_handler_that_uses_the_connection_interrupts_its_statement) {
+  const auto insert = [](int) {
+    EXPECT_EQ(sqlite3_exec(used, "INSERT INTO g VALUES (1)", nullptr, nullptr, nullptr), SQLITE_OK);
+  };
+  EXPECT_EQ(run_with_signal(kEndlessRead, insert), SQLITE_INTERRUPT);
+  EXPECT_EQ(db.number(), 1);
+}
+
+TEST_F(Jump, a_signal_handler_can_close_the_connection_or_exit) {
+  const auto close = [](int) {
+    sqlite3_finalize(sqlite3_next_stmt(used, nullptr));
+    ::_exit(sqlite3_close(used));
+  };
+  const auto exit = [](int) { std::exit(0); };
+  for (void (*const handler)(int) : {+close, +exit}) {
+    std::fflush(nullptr);
+    const pid_t child = ::fork();
+    if (child == 0) {
+      db.run("BEGIN; INSERT INTO g VALUES (100)");
+      run_with_signal(kEndlessRead, handler);
+      ::_exit(1);
+    }
+    int status = -1;
+    ::waitpid(child, &status, 0);
+    EXPECT_EQ(status, 0);
+    EXPECT_EQ(other.run("INSERT INTO g VALUES (1)"), SQLITE_OK);
+  }
+  EXPECT_EQ(other.number(), 2);
+}
+
+// This case kills the node, so it is the last. The option `timeout` is longer than the test's.
+TEST_F(Jump, no_call_waits_out_an_outage_after_a_jump_out_of_the_busy_handler) {
+  ASSERT_EQ(other.run("BEGIN; INSERT INTO g VALUES (1)"), SQLITE_OK);
+  sqlite3_stmt* const read = db.prepare("SELECT * FROM g");
+  sqlite3_stmt* const commit = other.prepare("COMMIT");
+  ::kill(std::stoi(std::getenv("NODE_PID")), SIGKILL);
+  const auto leave_late = [](void*, int count) {
+    if (count == 100) jump(0);
+    return 1;
+  };
+  for (sqlite3_stmt* const statement : {read, read, commit, commit}) {
+    sqlite3_busy_handler(sqlite3_db_handle(statement), leave_late, nullptr);
+    if (sigsetjmp(target, 1) == 0) {
+      const int code = sqlite3_step(statement);
+      FAIL() << "the step returned " << code;
+    }
+    sqlite3_reset(statement);
+  }
 }
 
 TEST_F(Guest, statements_fail_while_a_hook_or_a_local_setting_is_on) {
