@@ -31,8 +31,10 @@ std::optional<client::Value> value_of(sqlite3_value* argument) {
   if (type == SQLITE_NULL) return client::Value{};
   client::Value value{type == SQLITE_TEXT ? text : blob};
   if (const int size = sqlite3_value_bytes(argument); size > 0) {
-    const void* const bytes =
-        type == SQLITE_TEXT ? sqlite3_value_text(argument) : sqlite3_value_blob(argument);
+    // sqlite3_value_text() would replace a static buffer with a copy that ends in a zero byte, and
+    // later executions would not see what the program has written there since. The text is UTF-8
+    // already, because binding converts it.
+    const void* const bytes = sqlite3_value_blob(argument);
     if (bytes == nullptr) throw std::bad_alloc();
     value.bytes.assign(static_cast<const char*>(bytes), static_cast<std::size_t>(size));
   }
