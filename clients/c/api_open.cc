@@ -12,6 +12,7 @@
 #include "connection.h"
 #include "marker_watch.h"
 #include "process.h"
+#include "sqlite_shell.h"
 
 namespace lockstep::library {
 namespace {
@@ -104,6 +105,8 @@ int open_either(const char* name, sqlite3** db, int flags, const char* vfs, Open
   if (code != SQLITE_OK) return fail_to_open(db, flags, code, message);
   if (target.path == nullptr) return open_local();
   const Result<Database*> database = find_database(target.path, target.is_read_only);
+  // For the target of .backup, the shell prints only "cannot open".
+  if (!database && is_sqlite_shell()) warn(database.error().text);
   if (!database)
     return fail_to_open(db, flags, SQLITE_CANTOPEN,
                         ("unable to open database file: " + database.error().text).c_str());

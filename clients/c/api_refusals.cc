@@ -3,42 +3,16 @@
 #include "connection.h"
 
 namespace lockstep::library {
-namespace {
-
-constexpr char kNoBackup[] =
-    "a Lockstep cluster cannot be copied through SQLite's API. Use .backup in the shell "
-    "`lockstep`, or GET /db/backup";
-constexpr char kNoRestore[] =
-    "a Lockstep cluster cannot be replaced through SQLite's API. Use .restore in the shell "
-    "`lockstep`, or POST /db/load";
-
-// Sets the error of a connection, which may be local.
-int refuse_call(sqlite3* db, const char* message) {
-  sqlite3_mutex_enter(sqlite3_db_mutex(db));
-  const int code = shim_report(db, SQLITE_ERROR, message);
-  sqlite3_mutex_leave(sqlite3_db_mutex(db));
-  return code;
-}
-
-}  // namespace
 
 extern "C" {
-
-sqlite3_backup* sqlite3_backup_init(sqlite3* to, const char* to_schema, sqlite3* from,
-                                    const char* from_schema) {
-  if (Connection::of(to) == nullptr && Connection::of(from) == nullptr)
-    return local_sqlite3_backup_init(to, to_schema, from, from_schema);
-  // SQLite reports to the destination, but some drivers look at the source.
-  for (sqlite3* const db : {from, to})
-    refuse_call(db, Connection::of(from) != nullptr ? kNoBackup : kNoRestore);
-  return nullptr;
-}
 
 unsigned char* sqlite3_serialize(sqlite3* db, const char* schema, sqlite3_int64* size,
                                  unsigned flags) {
   if (Connection::of(db) == nullptr) return local_sqlite3_serialize(db, schema, size, flags);
   if (size != nullptr) *size = -1;
-  refuse_call(db, kNoBackup);
+  refuse_call(db,
+              "a Lockstep cluster cannot be serialized. Copy it into a memory database with "
+              "sqlite3_backup_init(), and serialize that");
   return nullptr;
 }
 
@@ -73,14 +47,6 @@ int sqlite3_load_extension(sqlite3* db, const char* file, const char* entry, cha
       "with -extensions-path";
   if (message != nullptr) *message = sqlite3_mprintf("%s", refusal);
   return refuse_call(db, refusal);
-}
-
-int sqlite3_stmt_explain(sqlite3_stmt* statement, int mode) {
-  if (Connection::of(statement) == nullptr) return local_sqlite3_stmt_explain(statement, mode);
-  if (mode == sqlite3_stmt_isexplain(statement)) return SQLITE_OK;
-  return refuse_call(sqlite3_db_handle(statement),
-                     "a statement on a Lockstep cluster cannot change its mode. Prepare it again "
-                     "with or without EXPLAIN");
 }
 
 int sqlite3_file_control(sqlite3* db, const char* schema, int operation, void* argument) {

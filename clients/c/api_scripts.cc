@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "connection.h"
+#include "sqlite_shell.h"
 
 namespace lockstep::library {
 namespace {
@@ -93,8 +94,11 @@ int sqlite3_exec(sqlite3* db, const char* sql, RowCallback callback, void* argum
   Connection* const connection = Connection::of(db);
   if (connection == nullptr) return local_sqlite3_exec(db, sql, callback, argument, message);
   return connection->locked([&] {
+    if (is_sqlite_shell()) sql = begin_shell_script(sql, connection->caller().in_transaction());
     const int code =
         connection->locked([&] { return run_script(*connection, sql, callback, argument); });
+    if (is_sqlite_shell() && code != SQLITE_OK && message == nullptr)
+      report_ignored_failure(sqlite3_errmsg(db));
     if (message != nullptr)
       *message = code == SQLITE_OK ? nullptr : sqlite3_mprintf("%s", sqlite3_errmsg(db));
     return code;

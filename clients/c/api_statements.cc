@@ -1,8 +1,10 @@
 // The functions of SQLite's API that prepare, step and end a statement.
 #include <cstdint>
 #include <string_view>
+#include <utility>
 
 #include "connection.h"
+#include "options.h"
 
 namespace lockstep::library {
 namespace {
@@ -39,6 +41,23 @@ int prepare_utf16(Connection& connection, const void* text, int size, Statement:
   return code;
 }
 
+// Applies the flags of sqlite3_prepare_v3() to the result of a call without them.
+int apply_flags(Connection& connection, int code, unsigned flags, sqlite3_stmt** handle) {
+  if (code != SQLITE_OK || *handle == nullptr) return code;
+#ifdef SQLITE_PREPARE_FROM_DDL
+  if ((flags & SQLITE_PREPARE_FROM_DDL) != 0)
+    warn_once(
+        "a Lockstep cluster ignores SQLITE_PREPARE_FROM_DDL, so the statement can call all of the "
+        "server's functions. Do not rely on that flag to restrict untrusted SQL");
+#endif
+  if ((flags & SQLITE_PREPARE_NO_VTAB) == 0) return code;
+  return connection.locked([&] {
+    const Verdict checked = refuse_virtual_tables(connection.handle(), sqlite3_sql(*handle));
+    if (!checked.is_ok()) sqlite3_finalize(std::exchange(*handle, nullptr));
+    return connection.report(checked);
+  });
+}
+
 }  // namespace
 
 extern "C" {
@@ -61,7 +80,8 @@ int sqlite3_prepare_v3(sqlite3* db, const char* sql, int size, unsigned flags,
                        sqlite3_stmt** handle, const char** tail) {
   Connection* const connection = Connection::of(db);
   if (connection == nullptr) return local_sqlite3_prepare_v3(db, sql, size, flags, handle, tail);
-  return prepare_utf8(*connection, sql, size, Statement::Use::prepared, handle, tail);
+  const int code = prepare_utf8(*connection, sql, size, Statement::Use::prepared, handle, tail);
+  return apply_flags(*connection, code, flags, handle);
 }
 
 int sqlite3_prepare16(sqlite3* db, const void* sql, int size, sqlite3_stmt** handle,
@@ -82,7 +102,8 @@ int sqlite3_prepare16_v3(sqlite3* db, const void* sql, int size, unsigned flags,
                          sqlite3_stmt** handle, const void** tail) {
   Connection* const connection = Connection::of(db);
   if (connection == nullptr) return local_sqlite3_prepare16_v3(db, sql, size, flags, handle, tail);
-  return prepare_utf16(*connection, sql, size, Statement::Use::prepared, handle, tail);
+  const int code = prepare_utf16(*connection, sql, size, Statement::Use::prepared, handle, tail);
+  return apply_flags(*connection, code, flags, handle);
 }
 
 int sqlite3_step(sqlite3_stmt* handle) {
@@ -95,6 +116,12 @@ int sqlite3_reset(sqlite3_stmt* handle) {
   Connection* const connection = Connection::of(handle);
   if (connection == nullptr) return local_sqlite3_reset(handle);
   return connection->locked([&] { return connection->statement(handle).reset(); });
+}
+
+int sqlite3_stmt_explain(sqlite3_stmt* handle, int mode) {
+  Connection* const connection = Connection::of(handle);
+  if (connection == nullptr) return local_sqlite3_stmt_explain(handle, mode);
+  return connection->locked([&] { return connection->statement(handle).explain(mode); });
 }
 
 int sqlite3_finalize(sqlite3_stmt* handle) {

@@ -4,17 +4,20 @@
 #include <utility>
 
 #include "client/stream/sql_tokens.h"
+#include "options.h"
 #include "process.h"
+#include "shell_catalog.h"
+#include "sqlite_shell.h"
 
 namespace lockstep::library {
 namespace {
 
+// Like SQLite on a file, this sees the time zone of the last tzset().
 bool process_is_in_utc() {
   constexpr std::time_t kSeason = 91L * 24 * 60 * 60;
   // glibc locks the time zone itself, but a concurrent fork() would leave that lock held in the
   // child, and the thread sanitizer cannot see it. Our lock has neither problem.
   const auto lock = lock_process();
-  ::tzset();
   for (int season = 0; season < 4; ++season) {
     const std::time_t time = std::time(nullptr) + season * kSeason;
     std::tm local{};
@@ -23,18 +26,14 @@ bool process_is_in_utc() {
   return true;
 }
 
-bool controls_transaction(const client::Statement& statement) {
-  using enum client::Statement::Kind;
-  return statement.kind != read && statement.kind != write && !statement.is_setting();
-}
-
-bool is_option_on(sqlite3* db, int option) {
-  int is_on = 0;
-  local_sqlite3_db_config(db, option, -1, &is_on);
-  return is_on != 0;
-}
-
 }  // namespace
+
+int refuse_call(sqlite3* db, const char* message, int code) {
+  sqlite3_mutex_enter(sqlite3_db_mutex(db));
+  const int reported = shim_report(db, code, message);
+  sqlite3_mutex_leave(sqlite3_db_mutex(db));
+  return reported;
+}
 
 void Connection::attach(sqlite3* db, Database& database, const char* path, bool is_read_only) {
   shim_adopt(db, new Connection(db, database, path, is_read_only),
@@ -45,10 +44,21 @@ Connection::Connection(sqlite3* db, Database& database, const char* path, bool i
     : db_(db),
       database_(database),
       is_read_only_(is_read_only),
-      is_in_utc_(process_is_in_utc()),
       filename_(sqlite3_create_filename(path, "", "", 0, nullptr), sqlite3_free_filename),
       caller_(db, std::make_shared<Session>(database, is_read_only)) {
   if (!filename_) throw std::bad_alloc();
+  const auto lock = lock_process();
+  ::tzset();
+}
+
+// The destructor of `caller_` rolls the transaction back.
+Connection::~Connection() {
+  if (caller_.in_transaction()) call_rollback_hook();
+}
+
+int Connection::report(const Verdict& verdict) {
+  if (!verdict.is_ok() && is_sqlite_shell()) note_shell_failure(verdict);
+  return report(verdict.code, verdict.message.c_str());
 }
 
 // Nothing is cached, because another process may have changed the schema.
@@ -56,12 +66,18 @@ int Connection::prepare(std::string_view sql, Statement::Use use, sqlite3_stmt*&
   clear_interrupt_if_idle();
   if (sql.size() > static_cast<std::size_t>(local_sqlite3_limit(db_, SQLITE_LIMIT_SQL_LENGTH, -1)))
     return report(SQLITE_TOOBIG, "statement too long");
+  if (const Verdict checked = check_text(db_, sql, has_parser_limit); !checked.is_ok())
+    return report(checked);
   if (is_blank(sql)) return report(SQLITE_OK);
+  if (is_sqlite_shell()) {
+    if (is_catalog_query(sql)) return prepare_catalog_query(db_, sql, handle);
+    if (const auto substitute = shell_substitute(sql)) sql = keep(substitute->c_str());
+  }
   Caller::Ticket ticket = 0;
   if (use != Statement::Use::script) {
     auto remote = translate(std::string(sql), filename(), is_read_only_);
     if (remote && !controls_transaction(*remote) && remote->kind != client::Statement::Kind::toggle)
-      ticket = caller_.start({client::Statement::describing(std::move(remote->sql)), own_names()});
+      ticket = caller_.start(request_for(client::Statement::describing(std::move(remote->sql))));
   }
   if (ticket == 0) return make_statement(sql, use, nullptr, handle);
   const Response description = caller_.finish(ticket);
@@ -73,7 +89,7 @@ int Connection::make_statement(std::string_view sql, Statement::Use use,
                                const Response* description, sqlite3_stmt*& handle) {
   const std::string text(sql);
   auto remote = translate(text, filename(), is_read_only_);
-  if (!remote) return report(SQLITE_ERROR, remote.error().text.c_str());
+  if (!remote) return report({SQLITE_ERROR, remote.error().text});
   sqlite3_stmt* made = nullptr;
   if (const int code = shim_make_statement(db_, text.c_str(), controls_transaction(*remote), &made);
       code != SQLITE_OK)
@@ -96,7 +112,7 @@ int Connection::forget(sqlite3_stmt* handle) {
   return code;
 }
 
-Verdict Connection::obstacle() {
+Verdict Connection::obstacle(const client::Statement& statement) {
   if (const char* const hook = shim_callbacks(db_).hook)
     return {SQLITE_ERROR,
             "a Lockstep cluster cannot call the hook that this program has set with " +
@@ -106,15 +122,7 @@ Verdict Connection::obstacle() {
     return {SQLITE_ERROR,
             "a Lockstep cluster cannot call this program's authorizer. Remove it, or add the "
             "option ignore_authorizer after the addresses if it only guards files, as PHP's does"};
-  if (!is_option_on(db_, SQLITE_DBCONFIG_ENABLE_TRIGGER) ||
-      !is_option_on(db_, SQLITE_DBCONFIG_ENABLE_VIEW))
-    return {SQLITE_ERROR,
-            "a Lockstep cluster cannot disable triggers or views for a connection. Enable them "
-            "again, and drop those that must not run"};
-  if (is_option_on(db_, SQLITE_DBCONFIG_RESET_DATABASE))
-    return {SQLITE_ERROR,
-            "SQLITE_DBCONFIG_RESET_DATABASE does not empty a Lockstep cluster. Turn it off, and "
-            "drop the tables"};
+  if (Verdict checked = check_options(db_, statement); !checked.is_ok()) return checked;
   if (std::exchange(has_set_rowid, false))
     return {SQLITE_ERROR,
             "the statement did not run, because sqlite3_set_last_insert_rowid() has no effect on a "
@@ -122,16 +130,21 @@ Verdict Connection::obstacle() {
   return {};
 }
 
-Names Connection::own_names() {
-  Names names;
-  if (!is_in_utc_) names.insert(local_time_name());
+Request Connection::request_for(client::Statement statement) {
+  Request request{std::move(statement)};
+  if (!process_is_in_utc()) request.own_names.insert(local_time_name());
   shim_visit_names(
       db_,
       [](void* found, const char* kind, const char* name) {
         static_cast<Names*>(found)->insert({kind, client::bare_name(name)});
       },
-      &names);
-  return names;
+      &request.own_names);
+  return request;
+}
+
+void Connection::call_rollback_hook() {
+  const Callbacks callbacks = shim_callbacks(db_);
+  if (callbacks.rollback != nullptr) callbacks.rollback(callbacks.rollback_argument);
 }
 
 void Connection::clear_interrupt_if_idle() {

@@ -120,10 +120,13 @@ void shim_clear_interrupt(sqlite3* db) {
 }
 
 struct Callbacks shim_callbacks(sqlite3* db) {
-  struct Callbacks found = {db->busyHandler.xBusyHandler, db->busyHandler.pBusyArg, db->xProgress,
-                            db->pProgressArg, NULL};
+  struct Callbacks found = {.busy = db->busyHandler.xBusyHandler,
+                            .busy_argument = db->busyHandler.pBusyArg,
+                            .progress = db->xProgress,
+                            .progress_argument = db->pProgressArg,
+                            .rollback = db->xRollbackCallback,
+                            .rollback_argument = db->pRollbackArg};
   if (found.busy == sqliteDefaultBusyCallback) found.busy = NULL;
-  if (db->xRollbackCallback) found.hook = "sqlite3_rollback_hook";
   if (db->xCommitCallback) found.hook = "sqlite3_commit_hook";
   if (db->xPreUpdateCallback) found.hook = "sqlite3_preupdate_hook";
   if (db->xUpdateCallback) found.hook = "sqlite3_update_hook";
@@ -166,17 +169,32 @@ static char* select_parameters(const char* sql) {
   return sqlite3_str_finish(text);
 }
 
-int shim_make_statement(sqlite3* db, const char* sql, bool compiles, sqlite3_stmt** statement) {
-  char* const own = sqlite3DbStrDup(db, sql);
-  char* const stand_in = compiles ? NULL : select_parameters(sql);
+static int prepare_unguarded(sqlite3* db, const char* sql, unsigned flags,
+                             sqlite3_stmt** statement) {
   db->xAuth = NULL;
   int (*const progress)(void*) = db->xProgress;
   db->xProgress = NULL;
-  const int code = own && (compiles || stand_in)
-                       ? sqlite3_prepare_v2(db, compiles ? sql : stand_in, -1, statement, NULL)
-                       : shim_report(db, SQLITE_NOMEM, NULL);
+  const int code = sqlite3_prepare_v3(db, sql, -1, flags, statement, NULL);
   db->xProgress = progress;
   db->xAuth = deny;
+  return code;
+}
+
+// The flag is only a hint for the allocator, so it can serve as a mark.
+int shim_prepare_local(sqlite3* db, const char* sql, sqlite3_stmt** statement) {
+  return prepare_unguarded(db, sql, SQLITE_PREPARE_PERSISTENT, statement);
+}
+
+bool shim_is_local(sqlite3_stmt* statement) {
+  return (((Vdbe*)statement)->prepFlags & SQLITE_PREPARE_PERSISTENT) != 0;
+}
+
+int shim_make_statement(sqlite3* db, const char* sql, bool compiles, sqlite3_stmt** statement) {
+  char* const own = sqlite3DbStrDup(db, sql);
+  char* const stand_in = compiles ? NULL : select_parameters(sql);
+  const int code = own && (compiles || stand_in)
+                       ? prepare_unguarded(db, compiles ? sql : stand_in, 0, statement)
+                       : shim_report(db, SQLITE_NOMEM, NULL);
   sqlite3_free(stand_in);
   if (code != SQLITE_OK) {
     sqlite3DbFree(db, own);

@@ -53,7 +53,9 @@ struct Callbacks {
   void* busy_argument;
   int (*progress)(void*);
   void* progress_argument;
-  const char* hook;  // The name of a function with which it has set a hook, or null.
+  void (*rollback)(void*);
+  void* rollback_argument;
+  const char* hook;  // The name of a function with which it has set another hook, or null.
 };
 struct Callbacks shim_callbacks(sqlite3* db);
 // Calls `visit` for each "function", "collation" and "module" that the program has registered.
@@ -63,6 +65,11 @@ void shim_visit_names(sqlite3* db, void (*visit)(void*, const char* kind, const 
 // Makes a statement that has the text and the parameters of `sql`, and no columns. With `compiles`,
 // it also checks the syntax, which is possible only for a statement that needs no schema.
 int shim_make_statement(sqlite3* db, const char* sql, bool compiles, sqlite3_stmt** statement);
+// Compiles a statement that SQLite itself runs, on the empty in-memory database. It can call the
+// program's functions.
+int shim_prepare_local(sqlite3* db, const char* sql, sqlite3_stmt** statement);
+// Tells those statements from the ones of shim_make_statement(). It takes no lock.
+bool shim_is_local(sqlite3_stmt* statement);
 // `explain` is the result of sqlite3_stmt_isexplain().
 void shim_set_kind(sqlite3_stmt* statement, bool is_read_only, int explain);
 // These two return false without memory. The texts are the name, the declared type, the database,

@@ -31,6 +31,7 @@
   X(sqlite3_serialize)                 \
   X(sqlite3_set_authorizer)            \
   X(sqlite3_set_last_insert_rowid)     \
+  X(sqlite3_sourceid)                  \
   X(sqlite3_step)                      \
   X(sqlite3_stmt_explain)              \
   X(sqlite3_table_column_metadata)     \

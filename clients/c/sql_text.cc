@@ -16,12 +16,6 @@ using client::bare_name;
 using client::is_one_of;
 using client::next_token;
 
-std::string_view first_word(std::string_view& sql) {
-  std::string_view token = next_token(sql);
-  while (token == ";") token = next_token(sql);
-  return token;
-}
-
 // Returns the length of the first statement, if a semicolon ends it. A trigger ends at "; END;".
 std::optional<std::size_t> statement_length(std::string_view sql) {
   std::string_view rest = sql;
@@ -107,9 +101,45 @@ bool is_blank(std::string_view sql) {
   return first_word(sql).empty();
 }
 
+bool has_comment(std::string_view sql) {
+  while (!sql.empty()) {
+    const std::string_view before = sql;
+    const std::string_view token = next_token(sql);
+    const std::string_view gap = before.substr(0, before.size() - sql.size() - token.size());
+    if (gap.contains("--") || gap.contains("/*")) return true;
+  }
+  return false;
+}
+
+bool has_or_fail(std::string_view sql) {
+  for (auto token = next_token(sql); !token.empty(); token = next_token(sql))
+    if (is_one_of(token, {"insert", "update"}))
+      return is_one_of(next_token(sql), {"or"}) && is_one_of(next_token(sql), {"fail"});
+  return false;
+}
+
+std::string_view first_word(std::string_view& sql) {
+  std::string_view token = next_token(sql);
+  while (token == ";") token = next_token(sql);
+  return token;
+}
+
 int explain_mode(std::string_view sql) {
   if (!is_one_of(first_word(sql), {"explain"})) return 0;
   return is_one_of(next_token(sql), {"query"}) ? 2 : 1;
+}
+
+std::string with_explain_mode(std::string_view sql, int mode) {
+  std::string_view rest = sql;
+  std::string_view word = first_word(rest);
+  while (is_one_of(word, {"explain", "query", "plan"})) word = next_token(rest);
+  const char* const prefix = mode == 0 ? "" : mode == 1 ? "EXPLAIN " : "EXPLAIN QUERY PLAN ";
+  return std::string(prefix).append(word).append(rest);
+}
+
+bool controls_transaction(const client::Statement& statement) {
+  using enum client::Statement::Kind;
+  return statement.kind != read && statement.kind != write && !statement.is_setting();
 }
 
 Result<client::Statement> translate(std::string sql, const std::string& path, bool is_read_only) {
@@ -126,6 +156,10 @@ Result<client::Statement> translate(std::string sql, const std::string& path, bo
     return fail(Errc::refused,
                 "PRAGMA data_version is not available on a Lockstep cluster. To notice changes, "
                 "use its change feed, or a counter in a table");
+  // The server refuses this as transaction control. The sqlite3 shell asks for it with .eqp.
+  if (explain_mode(statement.sql) == 2 &&
+      controls_transaction(client::Statement(with_explain_mode(statement.sql, 0))))
+    return client::Statement("SELECT 0 AS id, 0 AS parent, 0 AS notused, '' AS detail WHERE 0");
   if (statement.pragma == "database_list") return client::Statement(database_list_query(path));
   if (is_read_only && statement.pragma == "query_only" && statement.is_setting())
     return client::Statement("PRAGMA query_only=1");

@@ -17,8 +17,16 @@ namespace lockstep::library {
 std::string_view first_statement(const char* text, std::size_t size_max);
 // The text has only white space, comments and semicolons.
 bool is_blank(std::string_view sql);
+bool has_comment(std::string_view sql);
+// The statement is an INSERT OR FAIL or an UPDATE OR FAIL.
+bool has_or_fail(std::string_view sql);
+// Takes the first token off `sql`, after any empty statements.
+std::string_view first_word(std::string_view& sql);
 // Returns 1 for EXPLAIN, 2 for EXPLAIN QUERY PLAN, and otherwise 0.
 int explain_mode(std::string_view sql);
+// Returns the statement without its own EXPLAIN, and with that of `mode`.
+std::string with_explain_mode(std::string_view sql, int mode);
+bool controls_transaction(const client::Statement& statement);
 
 // Returns what the server must run so that `sql` has the result that it has on the file at `path`.
 // Errc::refused: there is no such statement.

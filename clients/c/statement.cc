@@ -52,10 +52,12 @@ bool Statement::execute() {
   if (!send()) return false;
   Caller& caller = connection_.caller();
   const bool has_new_columns = take_result(caller.finish(ticket_));
+  if (shim_callbacks(connection_.handle()).rollback != nullptr && has_rolled_back())
+    connection_.call_rollback_hook();
   // The schema has changed, and only a description has the origins of the columns.
   if (has_new_columns && use_ != Use::script && remote_.kind == client::Statement::Kind::read &&
       remote_.pragma.empty()) {
-    ticket_ = caller.start({client::Statement::describing(remote_.sql)});
+    ticket_ = start_description();
     take_description(caller.finish(ticket_));
   }
   if (!verdict_.is_ok()) return false;
@@ -63,10 +65,40 @@ bool Statement::execute() {
   return true;
 }
 
+Caller::Ticket Statement::start_description() {
+  return connection_.caller().start(
+      connection_.request_for(client::Statement::describing(remote_.sql)));
+}
+
+// Tells whether SQLite would have rolled a transaction back in the execution that has just ended.
+bool Statement::has_rolled_back() {
+  using enum client::Statement::Kind;
+  Caller& caller = connection_.caller();
+  const auto kind = remote_.kind;
+  // A BEGIN succeeds inside a transaction only if that has failed.
+  if (verdict_.is_ok())
+    return was_in_transaction_ && (kind == rollback || kind == begin || kind == begin_deferred);
+  if (was_in_transaction_) return !caller.in_transaction();
+  // A write that fails outside a transaction rolls its own back, unless it fails with OR FAIL.
+  if (kind != write || verdict_.message.contains("its result was lost")) return false;
+  const int primary = verdict_.code & 0xff;
+  if (primary == SQLITE_CONSTRAINT) {
+    const bool can_keep_rows =
+        remote_.changes_rows && verdict_.code != SQLITE_CONSTRAINT_FOREIGNKEY;
+    return !can_keep_rows || (caller.state().counters.changes == 0 && !has_or_fail(remote_.sql));
+  }
+  if (primary != SQLITE_ERROR)
+    return primary == SQLITE_MISMATCH || primary == SQLITE_TOOBIG || primary == SQLITE_FULL ||
+           primary == SQLITE_INTERRUPT;
+  // A statement that does not compile has begun no transaction.
+  ticket_ = start_description();
+  return caller.finish(ticket_).verdict.is_ok();
+}
+
 bool Statement::send() {
-  if (remote_.kind != client::Statement::Kind::rollback) verdict_ = connection_.obstacle();
+  if (remote_.kind != client::Statement::Kind::rollback) verdict_ = connection_.obstacle(remote_);
   if (!verdict_.is_ok()) return false;
-  Request request{remote_, connection_.own_names()};
+  Request request = connection_.request_for(remote_);
   for (int i = 0; i < sqlite3_bind_parameter_count(handle_); ++i) {
     const std::optional<client::Value> value = value_of(shim_argument(handle_, i));
     if (!value) {
@@ -79,6 +111,7 @@ bool Statement::send() {
     if (i > 0) request.statement.arguments += ',';
     client::append_hrana(request.statement.arguments, *value);
   }
+  was_in_transaction_ = connection_.caller().in_transaction();
   ticket_ = connection_.caller().start(std::move(request));
   return true;
 }
@@ -153,6 +186,26 @@ int Statement::reset() {
   phase_ = Phase::ready;
   shim_rewind(handle_);
   return connection_.report(std::exchange(verdict_, {}));
+}
+
+// The mode changes even if the description fails. The sqlite3 shell ignores the result, and would
+// otherwise run a write when it wants the plan.
+int Statement::explain(int mode) {
+  if (mode == sqlite3_stmt_isexplain(handle_)) return SQLITE_OK;
+  if (mode < 0 || mode > 2 || use_ == Use::legacy) return SQLITE_ERROR;
+  if (phase_ != Phase::ready) return SQLITE_BUSY;
+  if (auto remote = translate(with_explain_mode(sqlite3_sql(handle_), mode), connection_.filename(),
+                              connection_.is_read_only())) {
+    remote_ = *std::move(remote);
+  } else {
+    return connection_.report({SQLITE_ERROR, remote.error().text});
+  }
+  shim_set_kind(handle_, sqlite3_stmt_readonly(handle_) != 0, mode);
+  set_columns({});
+  ticket_ = start_description();
+  const Response description = connection_.caller().finish(ticket_);
+  set_columns(description.result.columns);
+  return connection_.report(description.verdict);
 }
 
 }  // namespace lockstep::library

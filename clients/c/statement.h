@@ -24,9 +24,10 @@ class Statement {
 
   Statement(Connection& connection, sqlite3_stmt* handle, client::Statement remote, Use use);
 
-  // These have the meaning of sqlite3_step() and sqlite3_reset().
+  // These have the meaning of sqlite3_step(), sqlite3_reset() and sqlite3_stmt_explain().
   int step();
   int reset();
+  int explain(int mode);
   void set_columns(const std::vector<client::Column>& columns);
 
  private:
@@ -34,6 +35,8 @@ class Statement {
 
   bool execute();
   bool send();
+  Caller::Ticket start_description();
+  bool has_rolled_back();
   bool take_result(Response response);
   void take_description(const Response& response);
   int next_row();
@@ -42,10 +45,11 @@ class Statement {
 
   Connection& connection_;
   sqlite3_stmt* const handle_;
-  const client::Statement remote_;  // It has no arguments.
+  client::Statement remote_;  // It has no arguments.
   const Use use_;
   Phase phase_ = Phase::ready;
   Caller::Ticket ticket_ = 0;
+  bool was_in_transaction_ = false;  // Before the last execution.
   std::vector<client::Column> columns_;
   client::Spool rows_;
   client::Row row_;

@@ -60,12 +60,13 @@ void show(const void* text) {
 
 class Calls {
  public:
-  Calls(const char* path, unsigned long seed) : random_(seed) {
+  Calls(const char* path, unsigned long seed) : random_(seed), has_hook_(seed % 3 == 2) {
     std::cout << sqlite3_open(path, &db_);
     sqlite3_extended_result_codes(db_, static_cast<int>(seed % 2));
     run("DROP TABLE IF EXISTS child; DROP TABLE IF EXISTS t; CREATE TABLE t(id INTEGER PRIMARY "
         "KEY, a UNIQUE, b TEXT COLLATE NOCASE);"
         "CREATE TABLE child(id REFERENCES t DEFERRABLE INITIALLY DEFERRED)");
+    if (has_hook_) sqlite3_rollback_hook(db_, [](void*) { std::cout << " rollback"; }, nullptr);
   }
   // The statements outlive the connection, and one runs after it. That one is new, because SQLite
   // cannot compile an outdated one again by then.
@@ -89,7 +90,9 @@ class Calls {
     if (choice < 29) return show_metadata();
     if (sqlite3_get_autocommit(db_) == 0) return;
     for (sqlite3_stmt* const each : statements_) sqlite3_reset(each);
-    run(kSettings[below(kSettings.size())]);
+    // A file also calls the rollback hook when it finds that a statement is outdated.
+    const std::string setting = kSettings[below(kSettings.size())];
+    if (!has_hook_ || setting.starts_with("PRAGMA")) run(setting.c_str());
   }
 
  private:
@@ -216,6 +219,7 @@ class Calls {
   }
 
   std::mt19937 random_;
+  const bool has_hook_;
   sqlite3* db_ = nullptr;
   std::array<sqlite3_stmt*, 4> statements_{};
 };

@@ -338,8 +338,6 @@ TEST_F(Guest, statements_fail_while_a_hook_or_a_local_setting_is_on) {
                  [](sqlite3* to) { sqlite3_update_hook(to, [](auto...) {}, nullptr); });
   expect_refusal("preupdate_hook",
                  [](sqlite3* to) { sqlite3_preupdate_hook(to, [](auto...) {}, nullptr); });
-  expect_refusal("rollback_hook",
-                 [](sqlite3* to) { sqlite3_rollback_hook(to, [](void*) {}, nullptr); });
   expect_refusal("triggers", [](sqlite3* to) {
     sqlite3_db_config(to, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, nullptr);
   });
@@ -359,7 +357,6 @@ TEST_F(Guest, statements_fail_while_a_hook_or_a_local_setting_is_on) {
 
 TEST_F(Guest, calls_that_need_a_file_or_a_pointer_fail) {
   const Db local(":memory:");
-  EXPECT_TRUE(sqlite3_backup_init(local, "main", db, "main") == nullptr && local.says(".backup"));
   EXPECT_TRUE(sqlite3_backup_init(db, "main", local, "main") == nullptr && db.says(".restore"));
   sqlite3_int64 size = 0;
   EXPECT_TRUE(sqlite3_serialize(db, "main", &size, 0) == nullptr && size == -1);
@@ -375,7 +372,6 @@ TEST_F(Guest, calls_that_need_a_file_or_a_pointer_fail) {
   unsigned version = 0;
   EXPECT_EQ(sqlite3_file_control(db, "main", SQLITE_FCNTL_DATA_VERSION, &version), SQLITE_NOTFOUND);
   sqlite3_stmt* const insert = db.prepare("INSERT INTO g VALUES (?)");
-  EXPECT_EQ(sqlite3_stmt_explain(insert, 1), SQLITE_ERROR);
   sqlite3_bind_pointer(insert, 1, &size, "number", nullptr);
   EXPECT_TRUE(sqlite3_step(insert) == SQLITE_ERROR && db.says("pointer"));
   static const sqlite3_module module{};
