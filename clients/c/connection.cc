@@ -139,6 +139,8 @@ Request Connection::request_for(client::Statement statement) {
         static_cast<Names*>(found)->insert({kind, client::bare_name(name)});
       },
       &request.own_names);
+  request.quotes_strings_in_ddl = is_option_on(db_, SQLITE_DBCONFIG_DQS_DDL);
+  request.quotes_strings_in_dml = is_option_on(db_, SQLITE_DBCONFIG_DQS_DML);
   return request;
 }
 

@@ -1,15 +1,16 @@
 // One path that leads to a cluster, with all that a process's connections to it share.
 #pragma once
 
-#include <map>
+#include <memory>
 #include <string>
 #include <utility>
 
 #include "client/stream/cluster.h"
 #include "client/stream/database_paths.h"
-#include "sql_text.h"
 
 namespace lockstep::library {
+
+struct ClusterNames;
 
 struct Database {
   Database(const client::DatabasePath& configured, client::ClusterOptions options)
@@ -21,13 +22,13 @@ struct Database {
   client::Cluster cluster;
 
   // These need the lock of process.h.
-  std::string cluster_id;         // It is empty until the cluster has been found suitable.
-  std::string ready_cluster_id;   // That cluster is known to be past its -auto-restore.
-  std::string last_place;         // Where the path led at the last open.
-  std::string place_with_marker;  // Where the process has seen the marker, or "".
-  std::string last_refusal;       // It has been written to standard error.
-  // For each name that has passed the check of the schema, whether the server has it too.
-  std::map<Name, bool> checked_names;
+  std::string cluster_id;          // It is empty until the cluster has been found suitable.
+  std::string ready_cluster_id;    // That cluster is known to be past its -auto-restore.
+  std::string last_place;          // Where the path led at the last open.
+  std::string place_with_marker;   // Where the process has seen the marker, or "".
+  std::string last_refusal;        // It has been written to standard error.
+  std::string quoting_cluster_id;  // That cluster can turn double-quoted strings off.
+  std::shared_ptr<const ClusterNames> names;  // As last read from a committed schema, or null.
 };
 
 }  // namespace lockstep::library

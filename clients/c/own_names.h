@@ -1,27 +1,53 @@
 // A program's functions, collations, modules and time zone do not reach the server. If the server
 // lacks a name, it refuses the statement. If it has the same name, such as lower(), it would
-// silently use its own version, so these functions refuse the statement.
+// silently use its own version, so the library refuses the statement.
+//
+// The schema can use such a name too, and any process can change the schema. So the process keeps
+// what it has read together with the schema's version, and statements ask for the current version.
+// That takes a request of its own only before a write outside a transaction, and only if the server
+// has one of the program's names.
 #pragma once
 
 #include <functional>
+#include <memory>
+#include <string>
 
+#include "client/stream/stream.h"
 #include "database.h"
-#include "errors.h"
+#include "request.h"
 
 namespace lockstep::library {
 
-// Runs a query, and gives its rows.
-using Query = std::function<Verdict(const char* sql, client::Spool& rows)>;
+class NameGuard {
+ public:
+  using FailTransaction = std::function<void(std::string cause)>;
 
-// Fails if the statement or the schema uses one of the program's `own` names that the server also
-// has. A process reads the schema once for each name.
-Verdict check_own_names(Database& database, const Names& own, const client::Statement& statement,
-                        bool has_zone_argument, const Query& query);
+  // The arguments belong to the session, and outlive the guard.
+  NameGuard(Database& database, const client::Stream& stream, SendAll send, FailTransaction fail);
 
-// Has the schema checked again for the names that a CREATE or ALTER statement uses.
-void note_schema_change(Database& database, const client::Statement& statement);
+  // Runs the request's statement, unless it or the schema uses one of the program's names that the
+  // server also has. The guard must see every statement of the stream.
+  Response run(const Request& request);
 
-// Adds the reason to an error about a name that only the program has.
-void explain_missing_name(const Names& own, Verdict& verdict);
+ private:
+  Response run_checked(const Request& request, const Names& own);
+  Verdict check_before(const Request& request, const Names& own);
+  Response run_with_version(const client::Statement& statement, const Names& own);
+  Verdict check_version(const std::string& version, const Names& own);
+  Response send(const client::Statement& statement);
+  Verdict read_names();
+  [[nodiscard]] bool is_in_transaction() const;
+
+  Database& database_;
+  const client::Stream& stream_;
+  const SendAll send_;
+  const FailTransaction fail_;
+  std::shared_ptr<const ClusterNames> known_;
+
+  // These describe the current transaction. One check is enough, because the server moves a
+  // transaction to a newer snapshot only if its queries have the same results there.
+  bool has_checked_version_ = false;
+  bool may_have_changed_schema_ = false;
+};
 
 }  // namespace lockstep::library

@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "open_sessions.h"
-#include "own_names.h"
 #include "process.h"
 
 namespace lockstep::library {
@@ -29,7 +28,10 @@ Session::Session(Database& database, bool is_read_only)
       stream_(database.cluster),
       options_{.timeout = database.settings.timeout},
       guard_(database, stream_, options_,
-             [this](const client::Statement& statement) { return send(statement); }) {
+             [this](const client::Statement& statement) { return send(statement); }),
+      quoting_(database, stream_, std::bind_front(&Session::send_all, this)),
+      names_(database, stream_, std::bind_front(&Session::send_all, this),
+             [this](std::string cause) { fail_transaction(std::move(cause)); }) {
   stream_.set_later(client::Statement(database.settings.foreign_keys ? "PRAGMA foreign_keys=1"
                                                                      : "PRAGMA foreign_keys=0"));
   if (is_read_only) stream_.set_later(client::Statement("PRAGMA query_only=1"));
@@ -101,24 +103,9 @@ Response Session::run_guarded(const Request& request) {
 }
 
 Response Session::run_admitted(const Request& request) {
-  const client::Statement& statement = request.statement;
-  const Kind kind = statement.kind;
-  Verdict checked;
-  if (kind == Kind::read || kind == Kind::write) {
-    checked = check_own_names(database_, request.own_names, statement, request.has_zone_argument,
-                              [this](const char* sql, client::Spool& rows) {
-                                Response response = send(client::Statement(sql));
-                                rows = std::move(response.result.rows);
-                                return response.verdict;
-                              });
-  }
-  if (!checked.is_ok()) return {std::move(checked)};
-  Response response = send(statement);
-  if (response.verdict.is_ok()) {
-    note_schema_change(database_, statement);
-  } else {
-    explain_missing_name(request.own_names, response.verdict);
-  }
+  if (Verdict applied = quoting_.apply(request); !applied.is_ok()) return {std::move(applied)};
+  Response response = names_.run(request);
+  const Kind kind = request.statement.kind;
   if (kind == Kind::read) access_ = std::max(access_, SQLITE_TXN_READ);
   if (kind == Kind::write || kind == Kind::begin) access_ = SQLITE_TXN_WRITE;
   return response;

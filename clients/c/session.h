@@ -17,7 +17,9 @@
 
 #include "client/stream/stream.h"
 #include "database.h"
+#include "own_names.h"
 #include "path_guard.h"
+#include "quoting.h"
 #include "request.h"
 #include "request_waiter.h"
 #include "temp_objects.h"
@@ -80,6 +82,8 @@ class Session {
   client::Stream stream_;
   client::CallOptions options_;
   PathGuard guard_;
+  Quoting quoting_;
+  NameGuard names_;
   TempObjects objects_;
   Transaction transaction_{objects_};
   bool may_commit_ = false;  // The current or last statement could end its transaction.
