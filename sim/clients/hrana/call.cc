@@ -111,4 +111,26 @@ const Outcome* Reply::first_error() const {
   return nullptr;
 }
 
+bool reports_loss(const Outcome* error) {
+  return error != nullptr && error->message.starts_with("the stream was lost");
+}
+
+std::string wrongly_skipped_step(const Call& call, const Reply& reply) {
+  for (std::size_t i = 0; i < reply.results.size(); ++i) {
+    const Operation& batch = call.operations[i];
+    const std::vector<Outcome>& outcomes = reply.results[i];
+    for (std::size_t at = 0; batch.kind == Operation::Kind::batch && at < outcomes.size(); ++at) {
+      const std::optional<Condition>& condition = batch.steps[at].condition;
+      if (!condition || condition->kind != Condition::Kind::ok ||
+          outcomes[at].status != Outcome::Status::skipped)
+        continue;
+      const Outcome& needed = outcomes[condition->step];
+      if (reports_loss(&needed) && needed.code == "OUTCOME_UNKNOWN")
+        return fmt::format("step {} of a batch, {}, is reported as skipped, but step {} gave {}",
+                           at, batch.steps[at].statement.text(), condition->step, needed.text());
+    }
+  }
+  return "";
+}
+
 }  // namespace lockstep::sim::hrana

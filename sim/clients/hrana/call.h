@@ -173,4 +173,11 @@ struct Reply {
   [[nodiscard]] const Outcome* first_error() const;
 };
 
+// Whether the outcome is the error of a node that could not reach the stream, or no longer has it.
+[[nodiscard]] bool reports_loss(const Outcome* error);
+
+// Describes a step that a lost stream has reported as skipped, although its condition is the
+// success of a step with an unknown outcome. Returns "" if there is none.
+[[nodiscard]] std::string wrongly_skipped_step(const Call& call, const Reply& reply);
+
 }  // namespace lockstep::sim::hrana

@@ -67,6 +67,10 @@ Result<HranaReply> read_hrana_reply(const api::Response& response) {
   if (results.empty() || results.size() != errors.size()) return malformed();
   for (std::size_t i = 0; i < results.size(); ++i) {
     const bool is_skipped = results[i].is_null() && errors[i].is_null();
+    // After a step with an unknown outcome, the later ones may have run too.
+    if (reply.error && reply.error->code == "OUTCOME_UNKNOWN" &&
+        hrana_error(errors[i]).code == reply.error->code)
+      continue;
     if (is_skipped != reply.error.has_value()) return malformed();
     if (!errors[i].is_null()) reply.error = hrana_error(errors[i]);
     if (reply.error) continue;

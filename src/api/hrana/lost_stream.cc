@@ -29,6 +29,7 @@ class PipelineRefusal {
                   const sql::StreamState* reported_state)
       : endpoint_(endpoint),
         why_(std::move(why)),
+        is_unknown_(why_.code.name == kOutcomeUnknown.name),
         is_open_(in_transaction),
         is_ended_(is_ended),
         reported_state_(reported_state),
@@ -64,7 +65,8 @@ class PipelineRefusal {
   // A COMMIT fails, but it ends the transaction too.
   bool succeeds(sql::TransactionControl control) {
     if (!is_commit_or_rollback(control)) return false;
-    return std::exchange(is_open_, false) && control == sql::TransactionControl::rollback;
+    return std::exchange(is_open_, false) && control == sql::TransactionControl::rollback &&
+           !may_have_ended_;
   }
 
   Rendered result_of(const Step& step, std::size_t index) {
@@ -74,6 +76,8 @@ class PipelineRefusal {
     return render_result({}, format).value();
   }
 
+  // The conditions see the errors given here, and so decide whether the transaction stays lost. If
+  // the outcome is unknown, the owner may have seen successes instead, so any step may have run.
   void add_batch(const std::vector<Step>& steps) {
     std::vector<StepOutcome> outcomes;
     body_.begin_batch();
@@ -84,6 +88,10 @@ class PipelineRefusal {
       outcomes.push_back(!result               ? StepOutcome::skipped
                          : result->has_value() ? StepOutcome::ok
                                                : StepOutcome::error);
+      if (!result && is_unknown_ && !LOCKSTEP_BUG(unknown_step_skipped)) {
+        result = std::unexpected(why_);
+        may_have_ended_ = may_have_ended_ || is_commit_or_rollback(control_of(step));
+      }
       body_.add_step(std::move(result));
     }
     body_.end_batch();
@@ -91,7 +99,9 @@ class PipelineRefusal {
 
   const Endpoint endpoint_;
   const Failure why_;
+  const bool is_unknown_;
   bool is_open_;
+  bool may_have_ended_ = false;  // The owner may have run a conditional COMMIT or ROLLBACK.
   const bool is_ended_;
   const sql::StreamState* const reported_state_;  // Null unless the client asks for the counters.
   ResponseBody body_;

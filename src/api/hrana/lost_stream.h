@@ -27,7 +27,8 @@ struct RefusedPipeline {
   std::optional<Baton> next;  // Portable, and without its nonce. nullopt after `close`.
 };
 
-// Fails every statement, except a ROLLBACK that ends the lost transaction.
+// Fails every statement, except a ROLLBACK that ends the lost transaction. A step of a batch is
+// reported as skipped only if the request certainly has no effect.
 RefusedPipeline refuse_pipeline(const Pipeline& pipeline, const Baton& baton,
                                 const LostStream& lost, const ClientOptions& options = {});
 

@@ -75,12 +75,36 @@ TEST_F(HranaLostStream, nothing_runs_after_the_end_of_the_transaction) {
 }
 
 TEST_F(HranaLostStream, conditions_decide_which_steps_are_refused) {
+  const LostStream unused{.cause = "", .is_unused = true};
+  EXPECT_EQ(errors_of({batch({step("DELETE FROM t"), step("COMMIT", ok(0)),
+                              step("ROLLBACK", negation(ok(1)))})},
+                      unused),
+            "T");
+  EXPECT_FALSE(next_.value().in_transaction);
+  EXPECT_EQ(errors_of({batch({step("DELETE FROM t"), step("COMMIT", ok(0))})}, unused), "T");
+  EXPECT_TRUE(next_.value().in_transaction);
+}
+
+TEST_F(HranaLostStream, a_conditional_commit_that_may_have_run_is_unknown) {
   EXPECT_EQ(errors_of({batch({step("DELETE FROM t"), step("COMMIT", ok(0)),
                               step("ROLLBACK", negation(ok(1)))})}),
-            "O");
+            "OOO");
   EXPECT_FALSE(next_.value().in_transaction);
-  EXPECT_EQ(errors_of({batch({step("DELETE FROM t"), step("COMMIT", ok(0))})}), "O");
-  EXPECT_TRUE(next_.value().in_transaction);
+  // The client may take its transaction for open, so later statements must not commit.
+  EXPECT_EQ(errors_of({batch({step("DELETE FROM t"), step("COMMIT", ok(0))})}), "OO");
+  EXPECT_EQ(next_.value().loss, Loss::unknown);
+}
+
+// Seed 17989008889 of release 0.6.0 reported the second step as skipped.
+TEST_F(HranaLostStream, no_step_that_may_have_committed_by_itself_is_skipped) {
+  baton_ = {.owner = Baton::Owner{NodeId{"n2"}, 7, true}};
+  const std::string steps = batch({step("DELETE FROM t"), step("DELETE FROM u", ok(0)),
+                                   step("DELETE FROM v", negation(of_type("is_autocommit")))});
+  EXPECT_EQ(errors_of({steps}), "OOO");
+  Pipeline cursor = pipeline({steps});
+  cursor.endpoint = Endpoint::cursor;
+  const std::string entries = refuse_pipeline(cursor, baton_, {}).body.take("");
+  EXPECT_TRUE(entries.contains(R"("type":"step_error","step":1)")) << entries;
 }
 
 TEST_F(HranaLostStream, a_client_that_has_ended_its_transaction_gets_one_more_error) {

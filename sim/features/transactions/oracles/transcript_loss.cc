@@ -13,10 +13,6 @@
 namespace lockstep::sim::hrana {
 namespace {
 
-bool reports_loss(const Outcome* error) {
-  return error != nullptr && error->message.starts_with("the stream was lost");
-}
-
 // A lost stream answers ROLLBACK and the operations without SQL like any other.
 bool proves_live_stream(const Call& call, const Reply& reply) {
   for (std::size_t i = 0; i < reply.results.size(); ++i) {
@@ -128,24 +124,37 @@ void Transcript::check_doubt_is_kept(const Outcome& error) {
 // Also sets state_after_loss_.
 void Transcript::check_refusals(const Reply& reply) {
   violations_.judged("aborted transaction continued");
+  if (const std::string skipped = wrongly_skipped_step(call_, reply); !skipped.empty())
+    report("transaction outcome contradicts response", skipped);
   bool is_inside = !is_autocommit();
+  bool has_met_end = false;
   for (std::size_t i = 0; i < reply.results.size(); ++i) {
     const Operation& operation = call_.operations[i];
     if (operation.kind == Operation::Kind::sequence && reply.results[i].front().is_ok())
       report("aborted transaction continued", "a sequence succeeded on a lost stream");
     if (operation.kind != Operation::Kind::execute && operation.kind != Operation::Kind::batch)
       continue;
+    // A step whose condition is false after the refusals is not skipped if it may have run. It does
+    // not end the transaction, and later conditions take it as skipped.
+    std::vector<Outcome> taken = reply.results[i];
     for (std::size_t step = 0; step < operation.steps.size(); ++step) {
       const Statement& statement = operation.steps[step].statement;
       const Outcome& outcome = reply.results[i][step];
       if (outcome.status == Outcome::Status::skipped) continue;
       // The stored SQL is lost too.
       const bool is_known = !operation.steps[step].sql_id;
-      const bool must_succeed = is_inside && is_known && statement.role == Role::rollback;
+      const std::optional<Condition>& condition = operation.steps[step].condition;
+      const bool is_taken =
+          outcome.code != "OUTCOME_UNKNOWN" || !condition || condition->holds(taken, !is_inside);
+      if (!is_taken) taken[step] = {};
+      const bool must_succeed =
+          is_taken && is_inside && !has_met_end && is_known && statement.role == Role::rollback;
       if (must_succeed ? !outcome.is_ok() : !reports_loss(&outcome))
         report("aborted transaction continued",
                fmt::format("{} returned {} on a lost stream", statement.text(), outcome.text()));
-      if (is_known && statement.is_commit_or_rollback()) is_inside = false;
+      if (!is_known || !statement.is_commit_or_rollback()) continue;
+      has_met_end = true;
+      if (is_taken) is_inside = false;
     }
   }
   if (reply.baton.empty() != call_.closes())
