@@ -17,6 +17,7 @@ namespace lockstep::sim {
 namespace {
 
 constexpr Rule kBackupRule{"backup differs from the committed state"};
+constexpr char kOwnTables[] = "SELECT name FROM sqlite_schema WHERE name GLOB 'sqlite_lockstep_*'";
 constexpr int kGzipWindowBits = 15 + 16;
 constexpr std::size_t kSqliteHeaderBytes = 100;
 
@@ -85,12 +86,14 @@ BackupForm BackupForm::draw(Rng& rng) {
                                 Format::sql, Format::sql};
   BackupForm form{.format = kFormats[rng.below(kFormats.size())]};
   form.compress = rng.chance(1, 4);
+  form.is_plain = form.format == Format::vacuum && Rng(rng).chance(1, 2);
   return form;
 }
 
 std::string BackupForm::target() const {
   constexpr std::array kQueries{"fmt=binary", "fmt=delete", "vacuum", "fmt=sql"};
-  std::string text = fmt::format("/db/backup?{}{}", kQueries[static_cast<std::size_t>(format)],
+  std::string text = fmt::format("/db/backup?{}{}",
+                                 is_plain ? "plain" : kQueries[static_cast<std::size_t>(format)],
                                  compress ? "&compress" : "");
   return tables.empty() ? text : fmt::format("{}&tables={}", text, fmt::join(tables, ",%20"));
 }
@@ -119,6 +122,8 @@ Result<std::string> BackupForm::database_in(std::string body) const {
                 fmt::format("its {} bytes are not a whole SQLite file", body.size()));
   if (format == Format::vacuum && facts[0][1] != "0")
     return fail(Errc::corrupt, fmt::format("it has {} free pages", facts[0][1]));
+  if (is_plain && !SqliteFile(body).rows(kOwnTables).empty())
+    return fail(Errc::corrupt, "it has the internal tables");
   return body;
 }
 

@@ -24,6 +24,7 @@ struct BackupForm {
   enum class Format : std::uint8_t { binary, rollback_journal, vacuum, sql };
   Format format = Format::binary;
   bool compress = false;
+  bool is_plain = false;                 // Only with Format::vacuum.
   std::vector<std::string> tables = {};  // Only with Format::sql.
 
   static BackupForm draw(Rng& rng);

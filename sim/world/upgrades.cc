@@ -26,7 +26,8 @@ std::map<std::string, std::string> all_files(SimDisk& disk) {
 }
 
 wire::VersionRange draw_earlier_release(const Rng& rng) {
-  return rng.derive("earlier release").chance(1, 2) ? kPreviousRelease : kFirstRelease;
+  if (!rng.derive("earlier release").chance(1, 2)) return kFirstRelease;
+  return rng.derive("previous release").chance(1, 2) ? kPreviousRelease : kReleaseOfVersion2;
 }
 
 }  // namespace
@@ -160,6 +161,10 @@ Status Upgrades::start(Machine& machine) {
 bool Upgrades::explains(const Machine& machine, const Status& started) const {
   return !started && !binaries_[machine.number()].contains(logged_) &&
          started.error().text.contains("the data directory is at cluster version");
+}
+
+bool Upgrades::starts_at(wire::ClusterVersion version) const {
+  return !operates_ && world_.swarm().node.versions.max >= version;
 }
 
 void Upgrades::after_step(const Machine& machine) {

@@ -1,7 +1,7 @@
 // Upgrades: which binary each machine of a World runs, and the operator who replaces binaries and
 // raises the cluster version. A binary is this release or an earlier one, which is played by this
 // code limited to that release's cluster versions (wire/cluster_version.h). A run has one earlier
-// release: the previous one, or the first that had a cluster version.
+// release, which supports the versions up to 1, 2 or 3.
 //
 // The operator is careless: it also raises the version of a mixed cluster, and downgrades a node
 // during or after a raise. Once a log holds a version that the earlier release lacks, it upgrades
@@ -23,7 +23,8 @@ class World;
 struct Swarm;
 
 inline constexpr wire::VersionRange kFirstRelease{.min = 1, .max = 1};
-inline constexpr wire::VersionRange kPreviousRelease{.min = 1, .max = 2};
+inline constexpr wire::VersionRange kReleaseOfVersion2{.min = 1, .max = 2};
+inline constexpr wire::VersionRange kPreviousRelease{.min = 1, .max = 3};
 inline constexpr wire::VersionRange kThisRelease = wire::kReleaseVersions;
 
 // Decides which cluster versions a seed exercises, once the rest of its swarm is drawn. Most seeds
@@ -56,6 +57,10 @@ class Upgrades {
   // Whether the machine failed to start because its binary is too old for a version in some log.
   [[nodiscard]] bool explains(const Machine& machine, const Status& started) const;
   void after_step(const Machine& machine);
+  // The highest cluster version that any log has held.
+  [[nodiscard]] wire::ClusterVersion logged_version() const { return logged_; }
+  // Whether the cluster has had at least this version from its start.
+  [[nodiscard]] bool starts_at(wire::ClusterVersion version) const;
   [[nodiscard]] VersionOracle& oracle() { return oracle_; }
 
  private:

@@ -27,11 +27,12 @@ bool has_leader_inputs(const hrana::Statement& statement) {
   return statement.sql.contains("INTO gen_values");
 }
 
-ClientSql::ClientSql(Rng rng, bool may_be_concurrent)
+ClientSql::ClientSql(Rng rng, bool may_be_concurrent, Quoting quoting)
     : rng_(rng),
       tables_(rng.derive("tables"), !may_be_concurrent),
       has_full_text_(rng.derive("full text").chance(1, 8)),
-      has_statistics_(rng.derive("statistics").chance(1, 3)) {}
+      has_statistics_(rng.derive("statistics").chance(1, 3)),
+      quoting_(quoting) {}
 
 hrana::Statement ClientSql::draw(Role role, Patterns patterns) {
   hrana::Statement statement{.role = role};
@@ -87,6 +88,8 @@ StatementList ClientSql::schema(bool foreign_keys) {
   }
   script += fmt::format("{}; {}; ", kValuesTable, kExtraTable);
   script += "CREATE VIEW IF NOT EXISTS gen_view AS SELECT * FROM gen_0; ";
+  if (quoting_ == Quoting::also_in_schema)
+    script += R"(CREATE VIEW IF NOT EXISTS gen_quoted AS SELECT "id", "word" AS w FROM gen_0; )";
   if (has_full_text_) script += "CREATE VIRTUAL TABLE IF NOT EXISTS gen_text USING fts5(x); ";
   texts.front() = {Role::write,
                    fmt::format("{}COMMIT; PRAGMA foreign_keys = {}", script, foreign_keys)};
@@ -96,7 +99,29 @@ StatementList ClientSql::schema(bool foreign_keys) {
   return texts;
 }
 
+hrana::Statement ClientSql::quoting_setting() {
+  return {Role::setting, fmt::format("PRAGMA lockstep_dqs_{} = {:d}",
+                                     one_of(rng_, {"ddl", "dml", "dml"}), rng_.chance(1, 5))};
+}
+
+// The texts are few, so that they meet the statements that other clients have left in a cache.
+hrana::Statement ClientSql::quoting_query() {
+  return draw(Role::read, {R"(SELECT "id", "word" FROM gen_0 ORDER BY id)",
+                           R"(SELECT count(*) FROM gen_values WHERE "tt" <> 'a')",
+                           "SELECT * FROM gen_quoted ORDER BY id"});
+}
+
+hrana::Statement ClientSql::quoting_write() {
+  if (quoting_ == Quoting::also_in_schema && rng_.chance(1, 3))
+    return draw(Role::write, {R"(CREATE INDEX gen_quoted_index ON gen_extra(a) WHERE a <> "word")",
+                              "DROP INDEX IF EXISTS gen_quoted_index"});
+  return draw(Role::write, {R"(DELETE FROM gen_extra WHERE "aa" <> 'a' AND id = #)",
+                            R"(REPLACE INTO gen_extra("id", a) VALUES(#, "word"))",
+                            R"(UPDATE gen_values SET "t" = "word" WHERE id >= #)"});
+}
+
 hrana::Statement ClientSql::correct_query() {
+  if (has_quoted_strings() && rng_.chance(1, 3)) return quoting_query();
   if (has_full_text_ && rng_.chance(1, 6))
     return draw(
         Role::read,
@@ -125,6 +150,7 @@ hrana::Statement ClientSql::correct_query() {
 }
 
 hrana::Statement ClientSql::correct_write() {
+  if (has_quoted_strings() && rng_.chance(1, 4)) return quoting_write();
   if (has_full_text_ && rng_.chance(1, 5))
     return draw(Role::write, {"REPLACE INTO gen_text(rowid, x) VALUES(#, 'w# w# w#')",
                               "INSERT INTO gen_text(rowid, x) VALUES(#, 'w# w#')",

@@ -6,6 +6,7 @@
 // trigger ever names a missing table, which would fail the ALTER TABLE of other workloads.
 #pragma once
 
+#include <cstdint>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -29,8 +30,15 @@ class ClientSql {
     hrana::Statement query;  // Its result shows the change.
   };
 
+  // Where the programs have double-quoted strings.
+  enum class Quoting : std::uint8_t { none, in_statements, also_in_schema };
+
   // In concurrent mode, only the statements with has_leader_inputs() generate keys.
-  ClientSql(Rng rng, bool may_be_concurrent);
+  ClientSql(Rng rng, bool may_be_concurrent, Quoting quoting);
+
+  [[nodiscard]] bool has_quoted_strings() const { return quoting_ != Quoting::none; }
+  // A PRAGMA that turns double-quoted strings off, or rarely on.
+  hrana::Statement quoting_setting();
 
   // The texts of a request to /db/execute. The first replaces all tables, or fails as a whole.
   StatementList schema(bool foreign_keys);
@@ -65,6 +73,8 @@ class ClientSql {
   sql::Cell value();
   hrana::Statement correct_query();
   hrana::Statement correct_write();
+  hrana::Statement quoting_query();
+  hrana::Statement quoting_write();
   hrana::Statement with_rare_mistake(hrana::Statement statement);
   std::size_t draw_position(std::string_view text, std::string_view part);
 
@@ -73,6 +83,7 @@ class ClientSql {
   // A virtual table keeps the writes of all workloads from sharing a transaction, so it is rare.
   const bool has_full_text_;
   const bool has_statistics_;
+  const Quoting quoting_;
 };
 
 }  // namespace lockstep::sim::generated

@@ -17,6 +17,14 @@ constexpr std::uint64_t kSenders = 4;
 constexpr std::size_t kUnitsPerSchema = 60;
 constexpr Duration kFinalReadBound = seconds(90);
 
+// ALTER TABLE on a column rewrites the double-quoted strings of the whole schema, and the oracle
+// does not follow that statement of the change feed's client.
+ClientSql::Quoting draw_quoting(Rng rng, const Swarm& swarm) {
+  if (!rng.chance(1, 8)) return ClientSql::Quoting::none;
+  return swarm.changes.enabled ? ClientSql::Quoting::in_statements
+                               : ClientSql::Quoting::also_in_schema;
+}
+
 class Workload {
  public:
   explicit Workload(World& world)
@@ -25,7 +33,8 @@ class Workload {
         units_max_(kUnitsPerSchema * one_of<std::size_t>(rng_, {1, 2, 3, 4})),
         pause_max_(milliseconds(one_of(rng_, {600, 1'200, 3'000}))),
         sql_(rng_.derive("sql"),
-             world.swarm().concurrent_transactions || world.swarm().switches_transaction_mode) {
+             world.swarm().concurrent_transactions || world.swarm().switches_transaction_mode,
+             draw_quoting(rng_.derive("quoted strings"), world.swarm())) {
     for (std::uint64_t i = 0; i < kSenders; ++i)
       senders_.emplace_back(world, sql_, units_, rng_.derive("sender", i));
     world.final_checks.emplace_back([this] { judge(); });

@@ -141,17 +141,20 @@ std::string StreamSender::draw_key(const Unit& unit) {
 
 void StreamSender::call(hrana::Call call, Then then) {
   call.baton = std::exchange(baton_, "");
-  RoutedCall routed(std::move(call), rng_);
+  RoutedCall routed(call, rng_);
   api::Request request = routed.encode();
   client_.connection.send(
       std::move(request), has_session_reads_,
-      [this, routed = std::move(routed), then = std::move(then)](const Delivery& delivery) {
+      [this, sent = std::move(call), routed = std::move(routed),
+       then = std::move(then)](const Delivery& delivery) {
         if (delivery.exchange.fate != Fate::answered) return then(delivery, std::nullopt);
         Result<hrana::Reply> reply = routed.decode(delivery.exchange.response);
         if (!reply) return client_.report("Hrana protocol violated", reply.error().text);
         if (reply->error.code == "INVALID_REQUEST" || reply->error.code == "IDEMPOTENCY_KEY_REUSED")
           return client_.report("unexpected response",
                                 "a valid request got " + reply->error.text());
+        if (const std::string skipped = hrana::wrongly_skipped_step(sent, *reply); !skipped.empty())
+          return client_.report("transaction outcome contradicts response", skipped);
         baton_ = reply->baton;
         then(delivery, std::move(*reply));
       });
@@ -165,6 +168,9 @@ void StreamSender::open(const std::function<void()>& then) {
   // A client cannot know when stream_foreign_keys is turned on, so it then sets its own value.
   if (client_.world.swarm().stream_foreign_keys || rng_.chance(1, 8))
     setup_.push_back({Role::setting, fmt::format("PRAGMA foreign_keys = {}", rng_.chance(2, 3))});
+  if (client_.sql.has_quoted_strings())
+    for (std::uint64_t left = rng_.below(4); left > 0; --left)
+      setup_.push_back(client_.sql.quoting_setting());
   if (rng_.chance(1, 8)) {
     const StatementList setting = client_.sql.setting();
     setup_.push_back(setting.front());
@@ -182,9 +188,26 @@ void StreamSender::open(const std::function<void()>& then) {
   if (rng_.chance(1, 3))
     request.operations.push_back({.kind = Kind::store_sql, .sql_id = 1'000, .sql = "SELECT 1"});
   call(std::move(request), [this, then](const Delivery&, const auto& reply) {
-    if (reply && !baton_.empty() && reply->first_error() == nullptr) return then();
-    close();
+    if (!reply || baton_.empty() || reply->first_error() != nullptr) return close();
+    note_quoting(reply->results.front());
+    then();
   });
+}
+
+// A setting for quoting holds if it has returned a row. This removes the others from the setup.
+void StreamSender::note_quoting(const std::vector<Outcome>& outcomes) {
+  const Upgrades& upgrades = client_.world.upgrades();
+  for (std::size_t i = setup_.size(); i-- > 0;) {
+    if (!setup_[i].sql.contains("lockstep_dqs_")) continue;
+    const bool holds = !outcomes[i].rows.empty();
+    if (holds && upgrades.logged_version() < wire::kQuotingVersion)
+      client_.report("format newer than the cluster version",
+                     fmt::format("{} took effect at cluster version {}", setup_[i].sql,
+                                 upgrades.logged_version()));
+    if (!holds && upgrades.starts_at(wire::kQuotingVersion))
+      client_.report("transaction differs from plain SQLite", setup_[i].sql + " returned no row");
+    if (!holds) setup_.erase(setup_.begin() + static_cast<std::ptrdiff_t>(i));
+  }
 }
 
 void StreamSender::close() {
@@ -283,6 +306,9 @@ void StreamSender::add_block(unsigned depth) {
       if (rng_.chance(1, 2)) unsent_.push_back({Role::release, "RELEASE " + name});
       continue;
     }
+    if (client_.sql.has_quoted_strings() &&
+        client_.world.upgrades().starts_at(wire::kQuotingVersion) && rng_.chance(1, 5))
+      unsent_.push_back(client_.sql.quoting_setting());
     unsent_.push_back(client_.sql.statement());
     if (rng_.chance(1, 8)) unsent_.push_back(client_.sql.counters());
   }

@@ -33,6 +33,7 @@ class StreamSender {
   std::string draw_key(const Unit& unit);
   void call(hrana::Call call, Then then);
   void open(const std::function<void()>& then);
+  void note_quoting(const std::vector<hrana::Outcome>& outcomes);
   void close();
 
   void send_autocommit(StatementList statements, hrana::Operation::Kind kind);

@@ -53,3 +53,4 @@
 {"stop_cuts_long_statement",
  "a graceful stop does not wait for a statement that outlasts -shutdown-delay",
  "tests/node/life/stop_statements_test.cc"},
+{"plain_backup_has_own_tables", "a backup with the parameter plain has the internal tables"},

@@ -64,3 +64,8 @@
  "tests/node/stream/stream_state_test.cc"},
 {"counters_run_ahead", "get_autocommit reports the counters of a later statement of its request"},
 {"origin_is_alias", "describe reports a column's alias as its origin"},
+{"unknown_step_skipped",
+ "a batch whose reply is lost reports a conditional step as skipped, although it may have run"},
+{"writer_accepts_quoted_strings",
+ "the writer accepts double-quoted strings from a stream that has turned them off"},
+{"quoting_set_too_early", "a stream can turn double-quoted strings off below cluster version 4"},

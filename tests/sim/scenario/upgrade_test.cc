@@ -84,25 +84,25 @@ TEST_F(UpgradeScenario, binaries_go_up_and_down_until_the_version_is_raised) {
   EXPECT_EQ(violation(), "");
 }
 
-TEST_F(UpgradeScenario, the_previous_release_can_come_back_until_version_3) {
+TEST_F(UpgradeScenario, the_previous_release_can_come_back_until_version_4) {
   start_with({kPreviousRelease, kPreviousRelease, kPreviousRelease});
   settle();
   for (const wire::VersionRange binary : {kThisRelease, kPreviousRelease, kThisRelease}) {
     for (std::size_t i = 0; i < 3; ++i) {
-      EXPECT_EQ(version(i), 2U);
+      EXPECT_EQ(version(i), 3U);
       replace(i, binary);
       ASSERT_TRUE(set_up(*world, seconds(10))) << violation();
       settle();
       if (i < 2) {
-        EXPECT_TRUE(raise(3).contains("supports only versions 1 to 2")) << *raised_;
+        EXPECT_TRUE(raise(4).contains("supports only versions 1 to 3")) << *raised_;
       }
     }
   }
-  EXPECT_EQ(raise(3), "");
+  EXPECT_EQ(raise(4), "");
   settle();
   replace(2, kPreviousRelease);
   EXPECT_FALSE(runs(2));
-  EXPECT_TRUE(log_.contains("at cluster version 3, but this binary supports only versions 1 to 2"));
+  EXPECT_TRUE(log_.contains("at cluster version 4, but this binary supports only versions 1 to 3"));
   EXPECT_EQ(violation(), "");
 }
 
@@ -113,7 +113,7 @@ TEST_F(UpgradeScenario, a_raise_needs_the_confirmation_of_every_member) {
   EXPECT_TRUE(raise(2).contains("node n3 supports only version 1.")) << *raised_;
   replace(2, kThisRelease);
   settle();
-  EXPECT_TRUE(raise(4).contains("node n1 supports only versions 1 to 3")) << *raised_;
+  EXPECT_TRUE(raise(5).contains("node n1 supports only versions 1 to 4")) << *raised_;
   world->crash(2, {}, std::nullopt);
   EXPECT_TRUE(raise(2).contains("no response from n3")) << *raised_;
   EXPECT_EQ(version(0), 1u);
@@ -194,7 +194,7 @@ TEST_F(UpgradeScenario, other_changes_and_a_forced_recovery_keep_the_version_and
   settle();
   EXPECT_NE(status(0).cluster, before);
   for (std::size_t i = 0; i < 3; ++i)
-    EXPECT_EQ(status(i).settings, (node::ClusterSettings{.version = 3,
+    EXPECT_EQ(status(i).settings, (node::ClusterSettings{.version = 4,
                                                          .foreign_keys = true,
                                                          .concurrent_transactions = true,
                                                          .stream_foreign_keys = true}));
@@ -203,7 +203,7 @@ TEST_F(UpgradeScenario, other_changes_and_a_forced_recovery_keep_the_version_and
 TEST_F(UpgradeScenario, a_node_that_lacks_the_version_cannot_join) {
   start_with({kThisRelease, kFirstRelease});
   ASSERT_TRUE(until([this] {
-    return status(1).waits_for.contains("is at version 3, but node n2 supports only version 1");
+    return status(1).waits_for.contains("is at version 4, but node n2 supports only version 1");
   })) << status(1).waits_for;
   EXPECT_EQ(core(0).membership().members.size(), 1u);
   replace(1, kThisRelease);

@@ -106,6 +106,18 @@ void trace_row(void* context, sqlite3* db, int action, const char*, const char* 
   }
 }
 
+// SQLite has no PRAGMA for these settings. The statement ends with " = 0" or " = 1".
+Outcome set_quoting(sqlite3* db, const std::string& sql) {
+  const bool is_ddl = sql.contains("_ddl");
+  int is_on = 0;
+  sqlite3_db_config(db, is_ddl ? SQLITE_DBCONFIG_DQS_DDL : SQLITE_DBCONFIG_DQS_DML,
+                    sql.ends_with('1') ? 1 : 0, &is_on);
+  return {.status = Outcome::Status::ok,
+          .columns = is_ddl ? "lockstep_dqs_ddl null;" : "lockstep_dqs_dml null;",
+          .rows = {{std::to_string(is_on)}},
+          .affected = "0"};
+}
+
 }  // namespace
 
 // Small pages make the copies of the database cheap.
@@ -138,6 +150,7 @@ void PlainSession::load(const std::string& file, PlainSession& staging) {
 
 Outcome PlainSession::run(const Statement& statement, const KeyChoice& choice) {
   sqlite3* const db = sqlite_.handle();
+  if (statement.sql.starts_with("PRAGMA lockstep_dqs_")) return set_quoting(db, statement.sql);
   const char* rest = statement.role == Role::begin_read_only ? "BEGIN" : statement.sql.c_str();
   sqlite3_stmt* prepared = nullptr;
   int code = sqlite3_prepare_v2(db, rest, -1, &prepared, &rest);
