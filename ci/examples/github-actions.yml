@@ -1,5 +1,5 @@
 # Simulator sweeps on GitHub Actions. Copy this file to .github/workflows/lockstep-sim.yml.
-# One job builds lockstep-sim, and four jobs share the seeds. See docs/testing/ci.md.
+# One job builds the programs, and four jobs share the seeds. See docs/testing/ci.md.
 name: lockstep-sim
 
 on:
@@ -35,9 +35,9 @@ jobs:
             ~/.cache/lockstep
           key: lockstep-sim-${{ github.sha }}
           restore-keys: lockstep-sim-
-      - name: Build the simulator
+      - name: Build the simulator, the shell and the SQLite library
         run: |
-          "$LOCKSTEP_DIR/ci/build" lockstep-sim
+          "$LOCKSTEP_DIR/ci/build" lockstep-sim lockstep lockstep-library
           "$LOCKSTEP_DIR/ci/examples/bundle" lockstep-sim.tar
       - uses: actions/upload-artifact@v7
         with:

@@ -1,5 +1,5 @@
 # Simulator sweeps on GitLab. Copy this file to .gitlab-ci.yml, or include it from there.
-# One job builds lockstep-sim, and four jobs share the seeds. See docs/testing/ci.md.
+# One job builds the programs, and four jobs share the seeds. See docs/testing/ci.md.
 variables:
   LOCKSTEP_DIR: .  # The Lockstep source tree in your repository, such as a submodule.
   SEEDS: "2000"  # Seeds per pipeline, over all shards. Each pipeline continues with the next seeds.
@@ -19,7 +19,7 @@ lockstep-build:
       - .cache/ccache
       - .cache/lockstep
   script:
-    - '"$LOCKSTEP_DIR/ci/build" lockstep-sim'
+    - '"$LOCKSTEP_DIR/ci/build" lockstep-sim lockstep lockstep-library'
     - '"$LOCKSTEP_DIR/ci/examples/bundle" lockstep-sim.tar'
   artifacts:
     expire_in: 30 days
