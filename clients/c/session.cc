@@ -23,8 +23,7 @@ constexpr char kLeftFromHandler[] =
 }  // namespace
 
 Session::Session(Database& database, bool is_read_only)
-    : database_(database),
-      outage_(Outage::of(database)),
+    : outage_(Outage::of(database)),
       stream_(database.cluster),
       options_{.timeout = database.settings.timeout},
       guard_(database, stream_, options_,
