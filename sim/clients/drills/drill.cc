@@ -60,9 +60,8 @@ bool Drill::execute(const std::string& sql) {
   std::string error = "there is no leader";
   for (int attempt = 0; attempt < kExecuteAttempts; ++attempt) {
     if (!world_.run_until([this] { return world_.leader().has_value(); }, kHealthyWaitBound)) break;
-    auto response = world_.ask(leader(), request);
-    const Answer answer =
-        read_answer(response ? Exchange{Fate::answered, std::move(*response)} : Exchange{});
+    const auto response = world_.ask(leader(), request);
+    const Answer answer = read_answer(response ? Exchange{Fate::answered, *response} : Exchange{});
     error = answer.results.empty() ? answer.error : answer.results.front().error;
     if (answer.outcome == check::Outcome::ok && error.empty()) return true;
     world_.run_for(swarm_.node.raft.election_timeout);

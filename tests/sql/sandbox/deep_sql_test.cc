@@ -18,8 +18,10 @@ namespace THIS_FILE {
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 constexpr bool kHasLargeFrames = true;
 #elif defined(__has_feature)
+// NOLINTBEGIN(misc-redundant-expression): without a sanitizer, both operands expand to 0.
 constexpr bool kHasLargeFrames =
     __has_feature(address_sanitizer) || __has_feature(thread_sanitizer);
+// NOLINTEND(misc-redundant-expression)
 #else
 constexpr bool kHasLargeFrames = false;
 #endif
