@@ -36,7 +36,7 @@ class WithoutWaiter {
 ClusterTables::ClusterTables(Cluster& cluster, CallOptions options, std::string ready_id, Warn warn)
     : cluster_(cluster),
       stream_(cluster),
-      options_(std::move(options)),
+      options_(options),
       ready_id_(std::move(ready_id)),
       warn_(std::move(warn)) {}
 
