@@ -68,8 +68,8 @@ const TempObjects::Object* TempObjects::find(const Target& target) const {
 
 std::optional<Response> TempObjects::intercept(const client::Statement& statement,
                                                const Send& send) {
-  using Kind = client::Statement::Kind;
-  if ((statement.kind != Kind::read && statement.kind != Kind::write) ||
+  if ((statement.kind != client::Statement::Kind::read &&
+       statement.kind != client::Statement::Kind::write) ||
       std::ranges::none_of(objects_, [this](const Object& each) { return is_lost(each); }))
     return std::nullopt;
   const SqlWords words = words_of(statement.sql, kHeadWordsMax);
