@@ -36,7 +36,7 @@ Status backup(Shell& shell, const Arguments& arguments) {
   Arguments files = arguments;
   const bool is_plain = std::erase(files, "--plain") > 0;
   if (files.size() != 1) return fail(Errc::invalid, "usage: .backup [--plain] FILE");
-  TRY_ASSIGN(NewFile file, NewFile::create(files[0]));
+  TRY_ASSIGN(NewFile file, NewFile::create(expand_home(files[0])));
   {
     Progress progress("backup");
     const client::Receiver receiver = [&](const Answer& head, std::string_view piece) -> Status {
