@@ -19,12 +19,12 @@ import threading
 import time
 import unittest
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from typing import Any, Self, TypeVar
 
 from verdicts import Failure as Failure
-from verdicts import WrongData, report_crash
+from verdicts import WrongData, has_crashed, report_crash
 
 Json = dict[str, Any]
 Headers = dict[str, str]
@@ -72,6 +72,14 @@ def wait_until(condition: Callable[[], T], what: str = "a condition",
             raise kind(f"timed out after {seconds} s waiting for {what}")
         time.sleep(0.05)
     return value
+
+
+def wait_for_data(condition: Callable[[], T], what: str) -> T:
+    """Like wait_until, for rows that must arrive somewhere, such as in a backup or a webhook."""
+    try:
+        return wait_until(condition, what)
+    except Failure as failure:
+        raise WrongData(str(failure)) from failure
 
 
 def is_free(address: str) -> bool:
@@ -135,6 +143,7 @@ class Node:
         self.tls: ssl.SSLContext | None = None
         self.process: subprocess.Popen[bytes] | None = None
         self._log_start = 0
+        self._is_exit_known = False
 
     def _flag(self, name: str, default: Callable[[], str]) -> str:
         if name not in self.flags:
@@ -145,7 +154,7 @@ class Node:
         """Kills the node if it runs, and starts it with these further flags. Does not wait."""
         self.kill()
         with self.log.open("ab") as log:
-            self._log_start = log.tell()
+            self._log_start, self._is_exit_known = log.tell(), False
             self.process = subprocess.Popen(
                 [self.binaries / "lockstepd", *self.flags, *flags, self.data], cwd=self.data.parent,
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log,
@@ -163,9 +172,11 @@ class Node:
             os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
     def kill(self) -> None:
+        """Fails if the node has crashed, unless the test has asked for its exit code."""
         if self.process:
             self.process.kill()
-            report_crash(f"node {self.name}", self.process.wait())
+            if has_crashed(self.process.wait()) and not self._is_exit_known:
+                raise self.failure("has crashed")
 
     def stop(self) -> int:
         """Sends SIGTERM and returns the exit code."""
@@ -175,7 +186,10 @@ class Node:
     def exit_code(self) -> int:
         """Waits until the process has exited."""
         assert self.process
-        return self.process.wait(TIMEOUT)
+        code = self.process.wait(TIMEOUT)
+        self._is_exit_known = True
+        report_crash(f"node {self.name}", code)
+        return code
 
     def fatal(self) -> str:
         """Waits for exit code 1, and returns the last line of the log."""
@@ -340,8 +354,9 @@ class Cluster:
         return self
 
     def kill(self, *numbers: int) -> None:
-        for number in numbers or self.nodes:
-            self[number].kill()
+        with ExitStack() as kills:  # One node's crash must not leave the others running.
+            for number in reversed(numbers or list(self.nodes)):
+                kills.callback(self[number].kill)
 
     def set_users(self, users: Sequence[Json]) -> None:
         """Writes the file of -auth, and waits until the running nodes have reloaded it."""

@@ -26,7 +26,11 @@ def check_data(is_right: object, problem: str) -> None:
         raise WrongData(problem)
 
 
+def has_crashed(exit_code: int) -> bool:
+    """`exit_code` is negative for a signal, as the module subprocess gives it."""
+    return -exit_code in CRASH_SIGNALS
+
+
 def report_crash(program: str, exit_code: int) -> None:
-    """Says so if `exit_code`, as the module subprocess gives it, means that the program crashed."""
-    if -exit_code in CRASH_SIGNALS:
+    if has_crashed(exit_code):
         print(f"\nCRASH: {program} ended with {signal.Signals(-exit_code).name}", file=sys.stderr)

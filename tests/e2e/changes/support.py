@@ -11,7 +11,7 @@ from typing import Any
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "support"))
 import harness  # noqa: E402
-from harness import ADMIN, BIN, PASSWORD, Json, wait_until  # noqa: E402
+from harness import ADMIN, BIN, PASSWORD, Json, wait_for_data, wait_until  # noqa: E402
 
 READER = {"username": "reader", "password": PASSWORD, "perms": ["query"]}
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n)"
@@ -115,7 +115,7 @@ class Webhook:
         )
 
     def wait_for(self, index: int) -> None:
-        wait_until(
+        wait_for_data(
             lambda: any(group["index"] == index and "more" not in group for group in self.groups()),
             f"the webhook to receive index {index}",
         )

@@ -14,6 +14,7 @@ from itertools import zip_longest
 from typing import Any, Literal
 
 from serial_programs import SCHEMA, TABLES, Program, Result, Row
+from verdicts import WrongData
 
 Tables = dict[str, list[Row]]
 Step = tuple[str, Row, Result]  # A statement, its parameters and its result.
@@ -21,7 +22,7 @@ Step = tuple[str, Row, Result]  # A statement, its parameters and its result.
 APPEND_COMMIT = "INSERT INTO commits SELECT coalesce(max(position), 0) + 1, ? FROM commits"
 
 
-class Difference(AssertionError):
+class Difference(WrongData):
     """The history breaks a promise."""
 
 

@@ -66,7 +66,7 @@ func runClient(db *gorm.DB, isOver *atomic.Bool) (deposits int64) {
 		must("autocommit write", db.Exec("UPDATE accounts SET balance = balance + 1 WHERE id = ?", account.ID).Error)
 		must("read", db.First(&account).Error)
 		if want := 2 * (deposits + 1); account.Balance != want {
-			log.Fatalf("account %d has a balance of %d instead of %d", account.ID, account.Balance, want)
+			log.Fatalf("WRONG DATA: account %d has a balance of %d instead of %d", account.ID, account.Balance, want)
 		}
 	}
 	return deposits
