@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "client/answer_parser.h"
+#include "client/waiter.h"
 
 namespace lockstep::client {
 
@@ -52,6 +53,8 @@ class HttpConnection::Exchange {
   }
 
   Result<Answer> run(const Patience& patience) {
+    // A waiter makes each wait cost several system calls, and an idle socket has room.
+    if (Waiter::current() != nullptr) TRY(send());
     while (!parser_.done()) {
       TRY(fill());
       TRY_ASSIGN(const short ready, wait_past_stop(patience));
@@ -98,12 +101,12 @@ class HttpConnection::Exchange {
   }
 
   Status receive() {
-    const auto got = link_.receive(buffer_);
+    const auto got = link_.receive({buffer_.get(), kBufferBytes});
     if (!got) return broken(deaf_ ? why_deaf_ : got.error().text);
     if (got->ended) return parser_.end();
     more_ = got->more;
     also_ = static_cast<short>(POLLIN | got->wants);
-    return got->bytes == 0 ? Status{} : parser_.put({buffer_.data(), got->bytes});
+    return got->bytes == 0 ? Status{} : parser_.put({buffer_.get(), got->bytes});
   }
 
   // The events that came. What the link has taken from the socket already, that cannot tell.
@@ -143,7 +146,8 @@ class HttpConnection::Exchange {
   bool deaf_ = false;    // the other side takes no more bytes
   std::string why_deaf_;
   AnswerParser parser_;
-  std::string buffer_ = std::string(65536, '\0');
+  static constexpr std::size_t kBufferBytes = 65536;
+  std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(kBufferBytes);
 };
 
 HttpConnection::HttpConnection(Link link, std::string host)

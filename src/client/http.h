@@ -57,6 +57,8 @@ class HttpConnection {
 
   // False once the other side has closed it, or an exchange has failed or left it unusable.
   [[nodiscard]] bool usable();
+  // The last exchange has left it usable. Unlike usable(), this makes no system call.
+  [[nodiscard]] bool was_left_usable() const { return usable_; }
   [[nodiscard]] int descriptor() const { return link_.descriptor(); }
 
   // Errc::unknown: the request was sent, in part at least, and there is no whole answer; the text

@@ -103,7 +103,7 @@ std::optional<Endpoint::Channel> Endpoint::take_idle() {
 }
 
 void Endpoint::keep(Channel channel) {
-  if (!channel.connection.usable()) return;
+  if (!channel.connection.was_left_usable()) return;
   const SharedLock lock = lock_shared_state();
   if (idle_.size() < kIdleSocketsMax) idle_.push_back(std::move(channel));
 }
