@@ -13,7 +13,7 @@
 namespace lockstep::library {
 namespace {
 
-using Kind = client::Statement::Kind;
+using StatementKind = client::Statement::Kind;
 
 constexpr Session::State kBrokenState{true, SQLITE_TXN_WRITE, false, {}};
 constexpr char kLeftFromHandler[] =
@@ -66,8 +66,9 @@ Session::Finished Session::run(const Request& request, int stop, BusyCall busy) 
     options_.waiting.stop = stop;
     Response response = run_checked(request);
     const client::Statement& statement = request.statement;
-    waiter.note_end(response.verdict, (statement.kind == Kind::read && statement.pragma.empty()) ||
-                                          statement.kind == Kind::write);
+    waiter.note_end(response.verdict,
+                    (statement.kind == StatementKind::read && statement.pragma.empty()) ||
+                        statement.kind == StatementKind::write);
     finished = {std::move(response), note_state()};
   });
   if (finished) return *std::move(finished);
@@ -79,10 +80,10 @@ Session::Finished Session::run(const Request& request, int stop, BusyCall busy) 
 
 Response Session::run_checked(const Request& request) {
   const client::Statement& statement = request.statement;
-  may_commit_ = statement.kind == Kind::commit || statement.kind == Kind::release;
+  may_commit_ = statement.kind == StatementKind::commit || statement.kind == StatementKind::release;
   if (std::optional<Verdict> verdict = transaction_.intercept(statement))
     return {*std::move(verdict)};
-  if (statement.kind == Kind::describe) return run_guarded(request);
+  if (statement.kind == StatementKind::describe) return run_guarded(request);
   if (const std::optional<client::Statement> savepoint = transaction_.unsent_savepoint()) {
     if (Response begun = run_guarded({*savepoint}); !begun.verdict.is_ok()) return begun;
     transaction_.note_savepoint_sent();
@@ -104,9 +105,9 @@ Response Session::run_guarded(const Request& request) {
 Response Session::run_admitted(const Request& request) {
   if (Verdict applied = quoting_.apply(request); !applied.is_ok()) return {std::move(applied)};
   Response response = names_.run(request);
-  const Kind kind = request.statement.kind;
-  if (kind == Kind::read) access_ = std::max(access_, SQLITE_TXN_READ);
-  if (kind == Kind::write || kind == Kind::begin) access_ = SQLITE_TXN_WRITE;
+  const StatementKind kind = request.statement.kind;
+  if (kind == StatementKind::read) access_ = std::max(access_, SQLITE_TXN_READ);
+  if (kind == StatementKind::write || kind == StatementKind::begin) access_ = SQLITE_TXN_WRITE;
   return response;
 }
 
