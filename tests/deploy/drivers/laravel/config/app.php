@@ -3,7 +3,7 @@
 use Illuminate\Support\Facades;
 
 return [
-    'env' => getenv('APP_ENV') ?: 'local',
+    'env' => 'local',
     'aliases' => ['Artisan' => Facades\Artisan::class, 'DB' => Facades\DB::class],
     'providers' => [
         Illuminate\Cache\CacheServiceProvider::class,

@@ -1,2 +1,4 @@
-development: {adapter: sqlite3, database: db/development.sqlite3, timeout: 5000}
-test: {adapter: sqlite3, database: db/test.sqlite3, timeout: 5000}
+# The guide adds the section "production".
+default: &default {adapter: sqlite3, timeout: 5000}
+development: {<<: *default, database: storage/development.sqlite3}
+test: {<<: *default, database: storage/test.sqlite3}
