@@ -38,28 +38,36 @@ TableName take_table_name(std::string_view& sql) {
   return {std::move(first), take_identifier(sql)};
 }
 
-// Returns the table whose rows the statement inserts into another table, or "".
-std::string copied_table(const client::Statement& statement) {
+struct TableCopy {
+  std::string source;
+  TableName target;
+};
+
+// Returns nothing unless the statement inserts the rows of one table into another.
+std::optional<TableCopy> table_copy(const client::Statement& statement) {
   std::string_view sql = statement.sql;
+  TableName target;
   while (take_keyword(sql, {";"})) continue;
   if (take_keyword(sql, {"create"})) {
     take_keyword(sql, {"temp", "temporary"});
     if (!take_keyword(sql, {"table"})) return {};
+    for (const std::string_view word : {"if", "not", "exists"}) take_keyword(sql, {word});
+    target = take_table_name(sql);
   } else if (!statement.changes_rows || take_keyword(sql, {"update", "delete"})) {
     return {};
   }
-  std::string target;
   bool selects = false;
   int depth = 0;
   for (auto token = client::next_token(sql); !token.empty(); token = client::next_token(sql)) {
     depth += static_cast<int>(token == "(") - static_cast<int>(token == ")");
     if (depth != 0) continue;
     if (client::is_one_of(token, {"values", "update", "delete"})) break;
-    if (client::is_one_of(token, {"into"})) target = take_table_name(sql).table;
+    if (client::is_one_of(token, {"into"})) target = take_table_name(sql);
     selects = selects || client::is_one_of(token, {"select"});
     if (!selects || !client::is_one_of(token, {"from"})) continue;
     std::string source = take_table_name(sql).table;
-    return source == target ? "" : source;
+    if (source == target.table) break;
+    return TableCopy{std::move(source), std::move(target)};
   }
   return {};
 }
@@ -68,6 +76,11 @@ std::string quoted_name(std::string_view name) {
   std::string quoted = "\"";
   for (const char c : name) quoted.append(c == '"' ? 2 : 1, c);
   return quoted + '"';
+}
+
+client::Statement first_row_query(const TableName& name) {
+  const std::string schema = name.schema.empty() ? "" : quoted_name(name.schema) + ".";
+  return client::Statement("SELECT 1 FROM " + schema + quoted_name(name.table) + " LIMIT 1");
 }
 
 }  // namespace
@@ -91,8 +104,8 @@ void DropGuard::before(const client::Statement& statement, bool in_transaction) 
 
 void DropGuard::after(const client::Statement& statement, bool in_transaction) {
   if (statement.kind != client::Statement::Kind::write) return;
-  if (std::string source = copied_table(statement); !source.empty()) {
-    copied_.insert(std::move(source));
+  if (std::optional<TableCopy> copy = table_copy(statement)) {
+    copied_.insert_or_assign(std::move(copy->source), std::move(copy->target));
     has_copied_in_transaction_ = in_transaction;
   } else if (const auto dropped = dropped_table(statement)) {
     copied_.erase(dropped->table);
@@ -102,7 +115,13 @@ void DropGuard::after(const client::Statement& statement, bool in_transaction) {
 }
 
 Verdict DropGuard::check(const TableName& name, const Send& send, Verdict refusal) const {
-  if ((!name.schema.empty() && name.schema != "main") || copied_.contains(name.table)) return {};
+  if (!name.schema.empty() && name.schema != "main") return {};
+  if (const auto copy = copied_.find(name.table); copy != copied_.end()) {
+    // SQLITE_ERROR means that the target is gone, so there is no copy.
+    const Response rows = send(first_row_query(copy->second));
+    if (!rows.verdict.is_ok() && rows.verdict.code != SQLITE_ERROR) return rows.verdict;
+    if (rows.verdict.is_ok() && rows.result.rows.width() != 0) return {};
+  }
   using Type = client::Value::Type;
   Response found = send(client::Statement(
       kTableSchemaQuery,
@@ -112,8 +131,7 @@ Verdict DropGuard::check(const TableName& name, const Send& send, Verdict refusa
   const Result<bool> exists = found.result.rows.next(row);
   if (!exists) return {SQLITE_ERROR, exists.error().text};
   if (!*exists || row.front().bytes == "temp") return {};
-  const Response rows =
-      send(client::Statement("SELECT 1 FROM main." + quoted_name(name.table) + " LIMIT 1"));
+  const Response rows = send(first_row_query({"main", name.table}));
   if (!rows.verdict.is_ok()) return rows.verdict;
   return rows.result.rows.width() == 0 ? Verdict{} : std::move(refusal);
 }

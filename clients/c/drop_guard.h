@@ -3,8 +3,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "request.h"
@@ -27,13 +27,14 @@ class DropGuard {
   void before(const client::Statement& statement, bool in_transaction);
   void after(const client::Statement& statement, bool in_transaction);
 
-  // Returns `refusal` unless the table is temporary, missing, empty or has just been copied.
+  // Returns `refusal` unless the table is temporary, missing, empty or has just been copied into a
+  // table that has rows.
   [[nodiscard]] Verdict check(const TableName& name, const Send& send, Verdict refusal) const;
 
  private:
-  // The sources of INSERT ... SELECT and CREATE TABLE ... AS. A copy counts until its transaction
-  // ends, or outside one until another statement changes rows.
-  std::set<std::string> copied_;
+  // Maps the source of each INSERT ... SELECT and CREATE TABLE ... AS to its target. A copy counts
+  // until its transaction ends, or outside one until another statement changes rows.
+  std::map<std::string, TableName> copied_;
   bool has_copied_in_transaction_ = false;
 };
 
