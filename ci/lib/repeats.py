@@ -7,7 +7,8 @@ FINAL_FAILURES = {
     "a crash": [
         r"^CRASH: ", r"the node crashed with SIG", r"CHECK failed: ", r"terminate called ",
         r"Segmentation fault", r"\(core dumped\)", r"\bSIG(ABRT|BUS|FPE|ILL|SEGV)\b",
-        r"\b(exited|ended) with (code )?(-(4|6|7|8|11)|13[24569])\b", r"^panic: (?!test timed out)",
+        r"\b(exited|ended) with (code |status )?(-(4|6|7|8|11)|13[24569])\b",
+        r"^panic: (?!test timed out)",
     ],
     "a seed": [r"replay: .*lockstep-sim "],
     "wrong data": [
@@ -20,7 +21,7 @@ FINAL_FAILURES = {
         r"AssertionError: .* [!=]= ", r"AssertionError: (Lists|Tuples|Sequences) differ",
         r"AssertionError: (Element counts were not equal|Items in the (first|second) set)",
         r"AssertionError: [^'\"b].* found in ", r"AssertionError: \[.* is not (None|false)",
-        r"^ +self\.assertTrue\(.* == ",
+        r"^ +self\.assertTrue\(.* == ", r"AssertionError: .* not raised",
         r"^E +(AssertionError: )?assert .* == ", r"ERR_ASSERTION", r"Expected equality of",
         r"^\s*--- FAIL: ",
     ],

@@ -19,10 +19,12 @@ finish() {
   [[ -z $background ]] || kill -- "-$background" 2>/dev/null || true
   ci/lib/report_times.py "$LOCKSTEP_TIMES" "$(seconds_since "$began")" || code=1
   run_ctest report || code=1
-  [[ $code == 0 ]] || say "test: the run failed or was interrupted. The output of each step that is marked FAILED says why."
+  awk -F '\t' '$2 == "" && $4 != 0 { print "test: this step FAILED, and its output above says why: " $1 }' "$LOCKSTEP_TIMES"
+  [[ $code == 0 ]] || say "test: the run failed or was interrupted."
   exit "$code"
 }
 trap finish EXIT
+trap 'exit 130' INT
 
 # step TITLE COMMAND...: runs the command, and records its times and its result. After a failure the script goes on, so
 # that one run shows every failure.
