@@ -39,10 +39,11 @@ constexpr auto kTransientFailures =
     std::to_array<std::string_view>({"leader not found", "\"stale read", "STREAM_EXPIRED",
                                      "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE"});
 
-// The beginnings of queries of Ruby's driver, of clients/c/own_names.cc, and of the checks of the
-// database's path.
+// The beginnings of queries of Ruby's driver, of clients/c/own_names.cc and quoting.cc, and of the
+// checks of the database's path.
 constexpr auto kDriverQueries = std::to_array<std::string_view>(
-    {"PRAGMA encoding", "SELECT 'function', name FROM pragma_function_list UNION ",
+    {"PRAGMA encoding", "PRAGMA main.schema_version", "PRAGMA lockstep_dqs_",
+     "SELECT 'function', name FROM pragma_function_list UNION ",
      "SELECT type || ' ' || name, sql FROM sqlite_master ",
      "SELECT 1 FROM main.sqlite_master WHERE name NOT GLOB 'sqlite_*' LIMIT 1",
      "SELECT printf('DROP %s IF EXISTS main."});
