@@ -100,8 +100,9 @@ StatementList ClientSql::schema(bool foreign_keys) {
 }
 
 hrana::Statement ClientSql::quoting_setting() {
-  return {Role::setting, fmt::format("PRAGMA lockstep_dqs_{} = {:d}",
-                                     one_of(rng_, {"ddl", "dml", "dml"}), rng_.chance(1, 5))};
+  const bool is_on = rng_.chance(1, 5);
+  return {Role::setting,
+          fmt::format("PRAGMA lockstep_dqs_{} = {:d}", one_of(rng_, {"ddl", "dml", "dml"}), is_on)};
 }
 
 // The texts are few, so that they meet the statements that other clients have left in a cache.
