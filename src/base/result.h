@@ -31,12 +31,16 @@ enum class Errc {
   needs_migration,  // the data is still in the format of release 0.1.0
 };
 
+// Why a request failed, where a client must tell the causes apart. The values are in base/outcome.h.
+enum class Reason : unsigned char;
+
 struct Error {
   Errc code = Errc::io;
   std::string text;  // one line, for a person
   // The write ran, found no memory or disk space, and was undone. Unlike a refusal before it ran,
   // this may recur at every retry.
   bool failed_in_execution = false;
+  Reason reason{};  // zero: nothing more is known than `code`
 };
 
 // Whether the error means that the disk failed or its content is damaged.
