@@ -9,7 +9,8 @@
 // | 2       | frame format 9, receipts in page entries, streams on every node              |
 // | 3       | frame format 10, session reads, batched stream writes, preferred leaders,    |
 // |         | the record of the last backup                                                |
-// | 4       | frame format 11, a stream's settings for double-quoted strings               |
+// | 4       | frame format 11, a stream's settings for double-quoted strings,              |
+// |         | the setting check_vectors                                                    |
 //
 // To change a format: add a version, raise kReleaseVersions.max, keep the old encoder and decoder,
 // and choose the encoder by Consensus::cluster_version().
@@ -31,6 +32,9 @@ inline constexpr ClusterVersion kLatencyVersion = 3;
 // From this version on, a stream can turn double-quoted strings off. An earlier binary would refuse
 // the baton of such a stream, and as the leader would run its statements without the setting.
 inline constexpr ClusterVersion kQuotingVersion = 4;
+// From this version on, the setting check_vectors exists. An earlier binary would ignore it as the
+// leader, and drop it at the next change of the settings.
+inline constexpr ClusterVersion kVectorCheckVersion = 4;
 
 // The cluster versions at which a binary can be a member, both ends included.
 struct VersionRange {

@@ -120,12 +120,13 @@ bool decode_header(Decoder& in, Command& command) {
       kind > static_cast<std::uint8_t>(CommandKind::stage)) {
     return false;
   }
-  if ((flags & ~kFlagsMask) != 0 || command.db_timeout < Duration::zero()) return false;
+  if (command.db_timeout < Duration::zero()) return false;
   if ((flags & kClusterFlag) != 0 && (flags & kLongSeedFlag) == 0) return false;
   command.kind = static_cast<CommandKind>(kind);
   command.transaction = (flags & kTransactionFlag) != 0;
   command.no_parse = (flags & kNoParseFlag) != 0;
   command.own_commit = (flags & kOwnCommitFlag) != 0;
+  command.check_vectors = (flags & kCheckVectorsFlag) != 0;
   const bool foreign_keys = (flags & kForeignKeysFlag) != 0;
   if ((flags & kSettledFlag) != 0) command.foreign_keys = foreign_keys;
   if (foreign_keys && !command.foreign_keys) return false;
@@ -189,6 +190,7 @@ void stamp_command(std::string& command, const Stamp& stamp) {
   flags |= kLongSeedFlag;
   if (stamp.foreign_keys) flags |= kSettledFlag;
   if (stamp.foreign_keys.value_or(false)) flags |= kForeignKeysFlag;
+  if (stamp.check_vectors) flags |= kCheckVectorsFlag;
   overwrite(command, kFlagsAt, flags);
   overwrite(command, kStampAt, stamp.now.unix_ms);
   overwrite(command, kSeedAt, stamp.seed.low);

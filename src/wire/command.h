@@ -7,7 +7,8 @@
 //   1      1     kind (CommandKind)
 //   2      1     flags: bit 0 transaction, bit 1 rows for RETURNING are not wanted (noparse),
 //                bit 2 the cluster's settings are given, bit 3 foreign keys are enforced (0 if
-//                they are not given), bit 4 the command ends with the seed's high half
+//                they are not given), bit 4 the command ends with the seed's high half,
+//                bit 7 written vectors are checked
 //   3      1     reserved, 0
 //   4      8     stamp: wall clock of the proposer, unix milliseconds, signed
 //   12     8     low half of the seed of random() and randomblob()
@@ -89,7 +90,8 @@ struct Command {
   CommandKind kind = CommandKind::execute;
   bool transaction = false;
   bool no_parse = false;
-  bool own_commit = false;  // See request_own_commit().
+  bool own_commit = false;     // See request_own_commit().
+  bool check_vectors = false;  // The cluster setting (sql/vectors/write_check.h).
   // Whether foreign keys are enforced; nullopt: as this node was told, for entries of 0.1.0.
   std::optional<bool> foreign_keys = {};
   WallTime stamp;
@@ -133,6 +135,8 @@ struct Stamp {
   Seed seed = {};
   std::optional<bool> foreign_keys = {};
   Room room = {};
+  // Like the room, it is not recorded with a statement: a repeat follows the current setting.
+  bool check_vectors = false;
 };
 // Sets stamp, seed, settings and room. The first call appends 8 bytes, for which CommandWriter has
 // reserved space. Precondition: `command` came from CommandWriter.

@@ -13,9 +13,7 @@ inline constexpr std::uint8_t kForeignKeysFlag = 8;
 inline constexpr std::uint8_t kLongSeedFlag = 16;
 inline constexpr std::uint8_t kClusterFlag = 32;  // See cluster_stamp.h.
 inline constexpr std::uint8_t kOwnCommitFlag = 64;
-inline constexpr std::uint8_t kFlagsMask = kOwnCommitFlag | kTransactionFlag | kNoParseFlag |
-                                           kSettledFlag | kForeignKeysFlag | kLongSeedFlag |
-                                           kClusterFlag;
+inline constexpr std::uint8_t kCheckVectorsFlag = 128;
 
 inline constexpr std::size_t kVersionAt = 0;
 inline constexpr std::size_t kKindAt = 1;

@@ -15,6 +15,7 @@ constexpr std::uint8_t kFormatWithRestore = 3;
 constexpr std::uint8_t kFormatWithStreams = 4;
 constexpr std::uint8_t kFormatWithLeaders = 5;
 constexpr std::uint8_t kFormatWithBackup = 6;
+constexpr std::uint8_t kFormatWithVectors = 7;
 
 // Reads only the fields that the format `newest` has.
 std::optional<ClusterSettings> decode_settings(const raft::Membership& membership,
@@ -35,6 +36,7 @@ std::optional<ClusterSettings> decode_settings(const raft::Membership& membershi
     for (NodeId& id : settings.preferred_leaders) id.value = in.string();
   }
   if (format >= kFormatWithBackup) settings.last_backup = in.u64();
+  if (format >= kFormatWithVectors) settings.check_vectors = in.boolean();
   if (!in.ok() || format == 0 || settings.version < wire::kFirstVersion) return std::nullopt;
   return settings;
 }
@@ -47,6 +49,7 @@ std::string encode(const ClusterSettings& settings) {
   if (settings.concurrent_transactions || settings.stream_foreign_keys) format = kFormatWithStreams;
   if (!settings.preferred_leaders.empty()) format = kFormatWithLeaders;
   if (settings.last_backup != 0) format = kFormatWithBackup;
+  if (settings.check_vectors) format = kFormatWithVectors;
   out.u8(format);
   out.u64(0);
   out.boolean(settings.foreign_keys);
@@ -61,11 +64,12 @@ std::string encode(const ClusterSettings& settings) {
     for (const NodeId& id : settings.preferred_leaders) out.string(id.value);
   }
   if (format >= kFormatWithBackup) out.u64(settings.last_backup);
+  if (format >= kFormatWithVectors) out.boolean(settings.check_vectors);
   return out.take();
 }
 
 std::optional<ClusterSettings> settings_of(const raft::Membership& membership) {
-  return decode_settings(membership, kFormatWithBackup);
+  return decode_settings(membership, kFormatWithVectors);
 }
 
 // This runs for every frame, so it leaves out the list, which would allocate.

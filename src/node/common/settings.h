@@ -8,7 +8,8 @@
 // that is true. Format 4 adds two more, concurrent transactions and foreign keys for streams, and
 // is written only if one of them is true. Format 5 (cluster version 3) adds a u8 count and the
 // strings of the preferred leaders, and is written only if there are any. Format 6 (also cluster
-// version 3) adds a u64, the last backup, and is written only if that is not 0.
+// version 3) adds a u64, the last backup, and is written only if that is not 0. Format 7 (cluster
+// version 4) adds a bool, check vectors, and is written only if that is true.
 #pragma once
 
 #include <cstddef>
@@ -38,6 +39,9 @@ struct ClusterSettings {
   // Identifies the newest automatic backup that was made from this log, or is 0. It needs cluster
   // version 3 (api/backup/backup_record.h).
   std::uint64_t last_backup = 0;
+  // A statement fails if it writes a vector that does not fit its index. It needs cluster version 4
+  // (sql/vectors/write_check.h).
+  bool check_vectors = false;
   friend bool operator==(const ClusterSettings&, const ClusterSettings&) = default;
 };
 
@@ -48,6 +52,7 @@ struct SettingsChange {
   std::optional<bool> stream_foreign_keys = {};
   std::optional<std::vector<NodeId>> preferred_leaders = {};
   std::optional<std::uint64_t> last_backup = {};
+  std::optional<bool> check_vectors = {};
 };
 
 // The list of preferred leaders shares raft::kMembershipBytesMax with the members.

@@ -94,6 +94,9 @@ Result<ClusterSettings> Agreement::changed_by(const SettingsChange& change) cons
     TRY(check_are_voters(*change.preferred_leaders, consensus_.core().membership()));
     settings.preferred_leaders = *change.preferred_leaders;
   }
+  if (change.check_vectors && settings.version < wire::kVectorCheckVersion)
+    return std::unexpected(
+        version_too_low("check_vectors", wire::kVectorCheckVersion, settings.version));
   if (change.last_backup) {
     CHECK(settings.version >= wire::kLatencyVersion);
     settings.last_backup = *change.last_backup;
@@ -102,6 +105,7 @@ Result<ClusterSettings> Agreement::changed_by(const SettingsChange& change) cons
   settings.concurrent_transactions =
       change.concurrent_transactions.value_or(settings.concurrent_transactions);
   settings.stream_foreign_keys = change.stream_foreign_keys.value_or(settings.stream_foreign_keys);
+  settings.check_vectors = change.check_vectors.value_or(settings.check_vectors);
   return settings;
 }
 

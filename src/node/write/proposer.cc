@@ -10,6 +10,7 @@
 #include "base/instruments.h"
 #include "env/slices.h"
 #include "node/common/fail_all.h"
+#include "node/common/settings.h"
 #include "sql/long_result.h"
 #include "wire/cluster_stamp.h"
 
@@ -22,6 +23,11 @@ constexpr Tunable<unsigned> kGatherTurnsMax{"batch_gather_tasks", 16};
 // This many writes are executed while the log is still syncing the previous batch.
 constexpr Tunable<std::size_t> kWritesWorthABatch{"batch_writes_min", 16};
 constexpr Tunable<std::size_t> kListedWritesMax{"listed_writes_max", 1000};
+
+bool checks_vectors(const Consensus& consensus) {
+  const auto settings = settings_of(consensus.core().membership());
+  return settings && settings->check_vectors;
+}
 
 bool is_hold(const Write& write) {
   return write.hold != nullptr;
@@ -130,7 +136,8 @@ void Proposer::advance_stamp() {
 
 wire::Stamp Proposer::next_stamp() {
   advance_stamp();
-  return {last_stamp_, seeds_.next(), consensus_.stream_foreign_keys(), held_room_};
+  return {last_stamp_, seeds_.next(), consensus_.stream_foreign_keys(), held_room_,
+          checks_vectors(consensus_)};
 }
 
 void Proposer::order_read(AnswerFn done) {
@@ -262,6 +269,7 @@ void Proposer::start_batch() {
   const std::optional<bool> foreign_keys =
       LOCKSTEP_BUG(foreign_keys_always_on) ? true : consensus_.foreign_keys();
   const std::optional<bool> stream_foreign_keys = consensus_.stream_foreign_keys();
+  const bool check_vectors = checks_vectors(consensus_);
   std::vector<Write> batch;
   batch.reserve(std::min<std::size_t>(queue_.size(), options_.batch_entries_max));
   // An owed entry goes first and alone, so that no write meets a stale index.
@@ -271,8 +279,9 @@ void Proposer::start_batch() {
     if (!batch.empty() && (bytes > options_.batch_bytes_max || queue_.front().hold)) break;
     Write& write = batch.emplace_back(std::move(queue_.front()));
     queue_.pop_front();
-    wire::stamp_command(write.command, {last_stamp_, seeds_.next(),
-                                        write.stream ? stream_foreign_keys : foreign_keys, room});
+    wire::stamp_command(write.command,
+                        {last_stamp_, seeds_.next(),
+                         write.stream ? stream_foreign_keys : foreign_keys, room, check_vectors});
     wire::stamp_cluster(write.command, consensus_.identity().cluster());
   }
   sql::GeneratedKeys reserved = listener_.reserved_keys();
