@@ -33,6 +33,7 @@ BEGIN {
   ban("_distribution" end, "randomness")
   ban(edge "(rand|srand|rand_r|random_r|drand48|arc4random|getrandom|getentropy)[ ]*\\(", "randomness")
   ban(edge "(secure_)?getenv[ ]*\\(", "environment")
+  ban("(^|[^A-Za-z0-9_])::getpid[ ]*\\(", "environment")
   ban("std::filesystem", "filesystem")
   ban("asio::", "asio")
   ban("std::hash" end, "std::hash")
@@ -93,7 +94,9 @@ function enter_file(   parts) {
     report("floors", top "/" room " is not a known module. Give it a layer in ci/lint/house.awk")
   # A program's main, the sweep over many processes, files, sim/apptest/serve/ and the talk to foreign judges are of this world;
   # everything else in sim/ is of the simulated one.
+  # The simulator also runs the stream client, except the files that read the environment and local files.
   pure = is_cpp && ((top == "src" && floor[room] < 6) ||
+                    (FILENAME ~ /^src\/client\/stream\// && FILENAME !~ /\/(database_paths|marker|spool)\.cc$/) ||
                     (top == "sim" && FILENAME !~ /^sim\/apptest\/serve\// && FILENAME !~ /_main\.cc$|^sim\/cli\/(sweep|histories|output_files|record\/record_file)\.cc$|^sim\/check\/foreign\.cc$/))
   lock_table = room == "sql" && FILENAME ~ /(shm|_locks)[^\/]*$/
   check_opening()

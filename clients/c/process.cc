@@ -9,9 +9,9 @@
 #include <map>
 #include <optional>
 
+#include "client/platform.h"
 #include "client/stream/database_paths.h"
 #include "client/stream/path_directory.h"
-#include "client/stream/shared_lock.h"
 
 namespace lockstep::library {
 namespace {
@@ -57,7 +57,7 @@ void start_child() {
 [[gnu::constructor]] void load_library() {
   if (!process().is_configured) return;
   // The client registers its handlers first, so that its lock is free again in start_child().
-  client::lock_shared_state().unlock();
+  client::system_platform();
   ::pthread_atfork([] { process().mutex.lock(); }, [] { process().mutex.unlock(); }, start_child);
 }
 

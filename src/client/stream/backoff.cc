@@ -1,26 +1,21 @@
 #include "client/stream/backoff.h"
 
-#include <poll.h>
-
 #include <algorithm>
-#include <random>
-#include <tuple>
-
-#include "client/socket.h"
+#include <cstdint>
 
 namespace lockstep::client {
 
 bool Backoff::wait(int stop) {
-  const auto now = std::chrono::steady_clock::now();
+  const TimePoint now = platform_.now();
   if (!deadline_) deadline_ = now + timeout_;
   if (now >= *deadline_) return false;
   if (pause_ > Duration{}) {
-    std::random_device jitter;
-    const Duration pause(std::uniform_int_distribution(pause_.count() / 2, pause_.count())(jitter));
-    std::ignore = wait_for(stop, POLLIN, {.silence = std::min<Duration>(pause, *deadline_ - now)});
+    const auto half = static_cast<std::uint64_t>(pause_.count() / 2);
+    const Duration jitter(platform_.random_bits()[0] % half);
+    platform_.sleep(std::min(pause_ - jitter, *deadline_ - now), stop);
   }
   pause_ = std::clamp<Duration>(2 * pause_, milliseconds(10), milliseconds(500));
-  return !is_readable(stop);
+  return !platform_.is_stopped(stop);
 }
 
 }  // namespace lockstep::client

@@ -1,24 +1,26 @@
 // Paces the attempts of one operation. Its time limit starts at the first failure.
 #pragma once
 
-#include <chrono>
 #include <optional>
 
 #include "base/time.h"
+#include "client/platform.h"
 
 namespace lockstep::client {
 
 class Backoff {
  public:
-  explicit Backoff(Duration timeout) : timeout_(timeout) {}
+  explicit Backoff(Duration timeout, Platform& platform = system_platform())
+      : platform_(platform), timeout_(timeout) {}
 
   // Sleeps before the next attempt. Returns false if the time is up, or `stop` is readable.
   bool wait(int stop);
 
  private:
+  Platform& platform_;
   Duration timeout_;
   Duration pause_{};
-  std::optional<std::chrono::steady_clock::time_point> deadline_;
+  std::optional<TimePoint> deadline_;
 };
 
 }  // namespace lockstep::client

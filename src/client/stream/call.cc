@@ -45,8 +45,8 @@ bool blames_node(const Reply& reply) {
          reply.reason != kKeyExpired;
 }
 
-Reply noted(Reply reply) {
-  Waiter* const waiter = Waiter::current();
+Reply noted(Platform& platform, Reply reply) {
+  Waiter* const waiter = platform.waiter();
   if (waiter != nullptr && (reply.is_unsettled() || reply.is_stream_lost || blames_node(reply)))
     waiter->note_failed_attempt(reply.message);
   return reply;
@@ -58,11 +58,11 @@ Call::Call(Cluster& cluster, const CallOptions& options, std::string known_clust
     : cluster_id(std::move(known_cluster_id)),
       cluster_(cluster),
       options_(options),
-      backoff_(options.timeout) {}
+      backoff_(options.timeout, cluster.platform()) {}
 
 bool Call::is_cancelled() const {
   const int stop = options_.waiting.stop;
-  return !timed_out_.empty() || (!is_shielded_ && stop >= 0 && is_readable(stop));
+  return !timed_out_.empty() || (!is_shielded_ && cluster_.platform().is_stopped(stop));
 }
 
 std::string Call::why_cancelled() const {
@@ -71,7 +71,8 @@ std::string Call::why_cancelled() const {
 
 bool Call::wait() {
   // A shielded call gives up on a response only once because of a stop.
-  if (is_shielded_ && is_readable(options_.waiting.stop)) options_.waiting.stop = -1;
+  if (is_shielded_ && cluster_.platform().is_stopped(options_.waiting.stop))
+    options_.waiting.stop = -1;
   return !is_cancelled() && backoff_.wait(is_shielded_ ? -1 : options_.waiting.stop);
 }
 
@@ -82,7 +83,8 @@ Reply Call::attempt_briefly(const Pipeline& request) {
 Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) {
   const Result<std::size_t> chosen = cluster_.choose(node);
   if (!chosen)
-    return noted({chosen.error().code == Errc::diverged ? "WRONG_CLUSTER" : "UNAVAILABLE",
+    return noted(cluster_.platform(),
+                 {chosen.error().code == Errc::diverged ? "WRONG_CLUSTER" : "UNAVAILABLE",
                   chosen.error().text});
   node = *chosen;
   const std::string current = cluster_.id();
@@ -94,7 +96,7 @@ Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) 
     reply.message += cluster_.describe_strangers();
     node.reset();
   }
-  return noted(std::move(reply));
+  return noted(cluster_.platform(), std::move(reply));
 }
 
 Reply Call::post(const Pipeline& request, const std::string& key, Mode mode) {

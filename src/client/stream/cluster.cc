@@ -1,10 +1,6 @@
 #include "client/stream/cluster.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <array>
-#include <random>
 #include <utility>
 
 #include "base/check.h"
@@ -41,16 +37,6 @@ ClusterOptions without_duplicates(ClusterOptions options) {
   return options;
 }
 
-// A generator in this process would give a forked child the same bits.
-std::string random_hex() {
-  std::array<std::uint64_t, 2> bits{};
-  if (::getentropy(bits.data(), sizeof bits) != 0) {
-    std::random_device device;
-    for (std::uint64_t& each : bits) each = std::uniform_int_distribution<std::uint64_t>()(device);
-  }
-  return hex_of(bits[0]) + hex_of(bits[1]);
-}
-
 }  // namespace
 
 Request pipeline_request(std::string body, const std::string& cluster_id) {
@@ -60,27 +46,28 @@ Request pipeline_request(std::string body, const std::string& cluster_id) {
   return request;
 }
 
-Cluster::Cluster(ClusterOptions options)
-    : options_(without_duplicates(std::move(options))),
+Cluster::Cluster(ClusterOptions options, Platform& platform)
+    : platform_(platform),
+      options_(without_duplicates(std::move(options))),
       identity_(options_),
       interval_(kLookupIntervalMin),
       needs_vote_(options_.hosts.size() > 1) {
   CHECK(!options_.hosts.empty());
-  for (const HostPort& host : options_.hosts) members_.emplace_back(options_, host);
+  for (const HostPort& host : options_.hosts) members_.emplace_back(platform_, options_, host);
 }
 
 std::string Cluster::id() const {
-  const SharedLock lock = lock_shared_state();
+  const SharedLock lock(platform_);
   return identity_.id();
 }
 
 std::string Cluster::describe_strangers() const {
-  const SharedLock lock = lock_shared_state();
+  const SharedLock lock(platform_);
   return identity_.describe_strangers();
 }
 
 Result<std::size_t> Cluster::choose(std::optional<std::size_t> wanted) {
-  SharedLock lock = lock_shared_state();
+  SharedLock lock(platform_);
   if (!wanted) {
     if (requests_left_ == 0 && (size() > 1 || identity_.has_strangers())) TRY(look_up(lock));
     requests_left_ = std::max(requests_left_ - 1, 0);
@@ -90,7 +77,7 @@ Result<std::size_t> Cluster::choose(std::optional<std::size_t> wanted) {
 }
 
 void Cluster::note(std::size_t node, const Answer& answer) {
-  SharedLock lock = lock_shared_state();
+  SharedLock lock(platform_);
   if (identity_.note(node, note_index(answer))) return;
   lock.unlock();
   endpoint(node).close_idle("");
@@ -98,7 +85,7 @@ void Cluster::note(std::size_t node, const Answer& answer) {
 
 void Cluster::report_failure(std::size_t node, bool is_silence, const std::string& token) {
   endpoint(node).close_idle(token);
-  const SharedLock lock = lock_shared_state();
+  const SharedLock lock(platform_);
   if (is_silence) members_[node].skips = kLookupsWithoutSilentNode;
   if (node != preferred_) return;
   preferred_ = (node + 1) % size();
@@ -130,7 +117,7 @@ Status Cluster::review(SharedLock& lock) {
   const std::string old = identity_.id();
   NodeReports reports;
   for (std::size_t node = 0; node < size(); ++node) {
-    if (members_[node].next_review > Clock::now()) continue;
+    if (members_[node].next_review > platform_.now()) continue;
     if (const auto report = ask_role(lock, node)) reports[node] = *report;
   }
   TRY(identity_.review(reports));
@@ -189,14 +176,15 @@ std::optional<NodeReport> Cluster::ask_unless_skipped(SharedLock& lock, std::siz
 std::optional<NodeReport> Cluster::ask_role(SharedLock& lock, std::size_t node) {
   Request request = pipeline_request(R"({"requests":[{"type":"close"}]})", identity_.id());
   request.target += "?redirect";
-  const auto start = Clock::now();
+  const TimePoint start = platform_.now();
   lock.unlock();
   const auto answer = endpoint(node).ask_briefly(std::move(request));
   lock.lock();
   if (answer) return note_index(*answer);
   if (answer.error().is_silence) members_[node].skips = kLookupsWithoutSilentNode;
-  if (const auto taken = Clock::now() - start; taken > options_.node_timeout / kReviewPauseFactor)
-    members_[node].next_review = Clock::now() + kReviewPauseFactor * taken;
+  if (const auto taken = platform_.now() - start;
+      taken > options_.node_timeout / kReviewPauseFactor)
+    members_[node].next_review = platform_.now() + kReviewPauseFactor * taken;
   return std::nullopt;
 }
 
@@ -213,18 +201,19 @@ NodeReport Cluster::note_index(const Answer& answer) {
     highest = std::max(highest, *index);
   }
   if (index || (knows_leader(report) && !header_of(answer, "content-type").contains("ndjson")))
-    index_noted_at_ = Clock::now();
+    index_noted_at_ = platform_.now();
   return report;
 }
 
 bool Cluster::has_stale_index() const {
-  const SharedLock lock = lock_shared_state();
-  return !index_noted_at_ || Clock::now() - *index_noted_at_ > kIndexAgeMax;
+  const SharedLock lock(platform_);
+  return !index_noted_at_ || platform_.now() - *index_noted_at_ > kIndexAgeMax;
 }
 
 std::string Cluster::make_key(const std::string& cluster_id) const {
-  std::string key = random_hex();
-  const SharedLock lock = lock_shared_state();
+  const auto bits = platform_.random_bits();
+  std::string key = hex_of(bits[0]) + hex_of(bits[1]);
+  const SharedLock lock(platform_);
   const auto found = indexes_.find(cluster_id.empty() ? identity_.id() : cluster_id);
   if (found == indexes_.end()) return key;
   return "lockstep-after." + std::to_string(found->second) + '.' + key;

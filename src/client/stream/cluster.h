@@ -2,7 +2,6 @@
 // of a process share one Cluster, on any threads. Creating it sends no request.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -11,7 +10,6 @@
 
 #include "client/stream/endpoint.h"
 #include "client/stream/identity.h"
-#include "client/stream/shared_lock.h"
 
 namespace lockstep::client {
 
@@ -20,12 +18,14 @@ Request pipeline_request(std::string body, const std::string& cluster_id);
 
 class Cluster {
  public:
-  explicit Cluster(ClusterOptions options);
+  // `platform` outlives it.
+  explicit Cluster(ClusterOptions options, Platform& platform = system_platform());
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
   // The cluster's ID, or "" until a node has reported it.
   [[nodiscard]] std::string id() const;
+  [[nodiscard]] Platform& platform() const { return platform_; }
 
   // The other functions are for Call. A node is named by the index of its address.
   [[nodiscard]] std::size_t size() const { return members_.size(); }
@@ -45,12 +45,12 @@ class Cluster {
   [[nodiscard]] bool has_stale_index() const;
 
  private:
-  using Clock = std::chrono::steady_clock;
   struct Member {
-    Member(const ClusterOptions& options, const HostPort& address) : endpoint(options, address) {}
+    Member(Platform& platform, const ClusterOptions& options, const HostPort& address)
+        : endpoint(platform, options, address) {}
     Endpoint endpoint;
     int skips = 0;  // The node was silent, and this many lookups leave it out.
-    Clock::time_point next_review;
+    TimePoint next_review;
   };
   using Asked = std::map<std::size_t, std::optional<NodeReport>>;
   struct Survey {
@@ -69,6 +69,7 @@ class Cluster {
   NodeReport note_index(const Answer& answer);
   void forget_skips();
 
+  Platform& platform_;
   const ClusterOptions options_;
   std::deque<Member> members_;
   Identity identity_;
@@ -77,7 +78,7 @@ class Cluster {
   int interval_;
   bool needs_vote_;
   std::map<std::string, std::int64_t> indexes_;  // By cluster ID. Release 0.4.0 reports none.
-  std::optional<Clock::time_point> index_noted_at_;
+  std::optional<TimePoint> index_noted_at_;
 };
 
 }  // namespace lockstep::client

@@ -1,17 +1,11 @@
 #include "client/stream/endpoint.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/socket.h>
-#include <unistd.h>
-
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
 
 #include "base/base64.h"
-#include "client/stream/shared_lock.h"
 #include "client/waiter.h"
 
 namespace lockstep::client {
@@ -25,18 +19,6 @@ constexpr Duration kShieldedWait = seconds(5);
 constexpr std::string_view kClientOptions =
     "identity, writer, bytes, loss, parts, index, resume, c-api";
 
-// The kernel then notices a connection that a firewall has dropped while the node is healthy.
-void turn_on_keepalive(int socket) {
-  const auto set = [socket](int level, int name, int value) {
-    (void)::setsockopt(socket, level, name, &value, sizeof value);
-  };
-  set(SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(IPPROTO_TCP, TCP_KEEPIDLE, 10);
-  set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
-  set(IPPROTO_TCP, TCP_KEEPCNT, 4);
-  set(IPPROTO_TCP, TCP_USER_TIMEOUT, 60'000);
-}
-
 // Makes `patience` set the flag when it gives up on a silent node.
 void note_silence(Patience& patience, bool& is_silence) {
   patience.waits_longer = [&is_silence, waits = std::move(patience.waits_longer)] {
@@ -45,14 +27,13 @@ void note_silence(Patience& patience, bool& is_silence) {
   };
 }
 
-std::unexpected<NetworkError> noted(NetworkError error) {
-  if (Waiter* const waiter = Waiter::current()) waiter->note_network_error(error.cause.text);
+std::unexpected<NetworkError> noted(Waiter* waiter, NetworkError error) {
+  if (waiter != nullptr) waiter->note_network_error(error.cause.text);
   return std::unexpected(std::move(error));
 }
 
 // A node sends none of its headers with status 401, or if it refuses a request unread.
-void note_answer(const Answer& answer, const HostPort& address) {
-  Waiter* const waiter = Waiter::current();
+void note_answer(Waiter* waiter, const Answer& answer, const HostPort& address) {
   if (waiter == nullptr) return;
   const auto is_ours = [](const auto& header) { return header.first.starts_with("x-lockstep-"); };
   if (answer.status == 401 || answer.status == 413 || std::ranges::any_of(answer.headers, is_ours))
@@ -61,12 +42,12 @@ void note_answer(const Answer& answer, const HostPort& address) {
                              std::to_string(answer.status) + ", and not as a Lockstep node");
 }
 
-void note_probe(const HostPort& address) {
-  if (Waiter* const waiter = Waiter::current()) waiter->note_probe(address);
+void note_probe(Waiter* waiter, const HostPort& address) {
+  if (waiter != nullptr) waiter->note_probe(address);
 }
 
-void note_statements() {
-  if (Waiter* const waiter = Waiter::current()) waiter->note_statements();
+void note_statements(Waiter* waiter) {
+  if (waiter != nullptr) waiter->note_statements();
 }
 
 }  // namespace
@@ -77,34 +58,38 @@ std::string header_of(const Answer& answer, std::string_view name) {
   return {};
 }
 
-Endpoint::Endpoint(const ClusterOptions& options, HostPort address)
-    : options_(options), address_(std::move(address)), owner_(::getpid()) {}
+Endpoint::Endpoint(Platform& platform, const ClusterOptions& options, HostPort address)
+    : platform_(platform),
+      options_(options),
+      address_(std::move(address)),
+      owner_(platform.process_id()) {}
 
 std::string Endpoint::url() const {
   return (options_.tls ? "https://" : "http://") + to_string(address_);
 }
 
 void Endpoint::close_idle(const std::string& token) {
-  const SharedLock lock = lock_shared_state();
+  const SharedLock lock(platform_);
   std::erase_if(idle_, [&](const Channel& each) { return token.empty() || each.token == token; });
 }
 
 std::optional<Endpoint::Channel> Endpoint::take_idle() {
   while (true) {
-    SharedLock lock = lock_shared_state();
+    SharedLock lock(platform_);
     // Closing a child's descriptors sends nothing, so the parent's sockets stay usable.
-    if (const pid_t self = ::getpid(); std::exchange(owner_, self) != self) idle_.clear();
+    const std::int64_t self = platform_.process_id();
+    if (std::exchange(owner_, self) != self) idle_.clear();
     if (idle_.empty()) return std::nullopt;
     Channel channel = std::move(idle_.back());
     idle_.pop_back();
     lock.unlock();
-    if (channel.connection.usable()) return channel;
+    if (channel.connection->usable()) return channel;
   }
 }
 
 void Endpoint::keep(Channel channel) {
-  if (!channel.connection.was_left_usable()) return;
-  const SharedLock lock = lock_shared_state();
+  if (!channel.connection->was_left_usable()) return;
+  const SharedLock lock(platform_);
   if (idle_.size() < kIdleSocketsMax) idle_.push_back(std::move(channel));
 }
 
@@ -112,10 +97,9 @@ Endpoint::Opened Endpoint::connect() {
   bool is_silence = false;
   Patience patience{options_.node_timeout};
   note_silence(patience, is_silence);
-  note_probe(address_);
-  auto opened = HttpConnection::open(address_, patience, options_.tls);
-  if (!opened) return noted({opened.error(), false, is_silence});
-  turn_on_keepalive(opened->descriptor());
+  note_probe(platform_.waiter(), address_);
+  auto opened = platform_.connect(address_, patience, options_.tls);
+  if (!opened) return noted(platform_.waiter(), {opened.error(), false, is_silence});
   return Channel{*std::move(opened), ""};
 }
 
@@ -128,7 +112,7 @@ Endpoint::Opened Endpoint::connect_and_identify(const Waiting& waiting) {
     health.error().was_sent = false;
     return std::unexpected(health.error());
   }
-  if (!channel.connection.usable()) return connect();
+  if (!channel.connection->usable()) return connect();
   return channel;
 }
 
@@ -142,9 +126,9 @@ Endpoint::Exchanged Endpoint::exchange(Channel& channel, Request request, Patien
                   options_.credentials);
   bool is_silence = false;
   note_silence(patience, is_silence);
-  auto answer = channel.connection.exchange(request, patience, receiver);
+  auto answer = channel.connection->exchange(request, patience, receiver);
   if (answer) {
-    note_answer(*answer, address_);
+    note_answer(platform_.waiter(), *answer, address_);
     channel.token = header_of(*answer, "x-lockstep-node");
     return *std::move(answer);
   }
@@ -152,7 +136,7 @@ Endpoint::Exchanged Endpoint::exchange(Channel& channel, Request request, Patien
   if (answer.error().code == Errc::no_space)
     return std::unexpected(NetworkError{answer.error(), true, is_silence});
   answer.error().text.insert(0, "no response from " + to_string(address_) + ": ");
-  return noted({answer.error(), true, is_silence});
+  return noted(platform_.waiter(), {answer.error(), true, is_silence});
 }
 
 Endpoint::Exchanged Endpoint::ask_briefly(Request request, const Receiver& receiver) {
@@ -160,7 +144,7 @@ Endpoint::Exchanged Endpoint::ask_briefly(Request request, const Receiver& recei
   if (!channel) {
     TRY_ASSIGN(channel, connect());
   }
-  note_probe(address_);
+  note_probe(platform_.waiter(), address_);
   auto answer = exchange(*channel, std::move(request), {options_.node_timeout}, receiver);
   keep(*std::move(channel));
   return answer;
@@ -172,7 +156,7 @@ Endpoint::Exchanged Endpoint::ask(Request request, const Waiting& waiting, bool 
   if (!channel) {
     TRY_ASSIGN(channel, connect_and_identify(waiting));
   }
-  if (!is_shielded && waiting.stop >= 0 && is_readable(waiting.stop))
+  if (!is_shielded && platform_.is_stopped(waiting.stop))
     return std::unexpected(NetworkError{{Errc::cancelled, "interrupted"}});
   int denials = 0;
   // The response to a cancelled statement is needed if that had just finished: only its baton can
@@ -183,7 +167,7 @@ Endpoint::Exchanged Endpoint::ask(Request request, const Waiting& waiting, bool 
       .waits_longer = [&] { return !waiting.silence && is_alive(channel->token, denials); },
       .after_stop = is_shielded ? kShieldedWait : options_.node_timeout / 3,
       .closes_at_stop = !is_shielded};
-  note_statements();
+  note_statements(platform_.waiter());
   auto answer = exchange(*channel, std::move(request), patience, receiver);
   keep(*std::move(channel));
   return answer;
@@ -194,7 +178,7 @@ bool Endpoint::is_alive(const std::string& token, int& denials) {
   Request request{.target = "/health"};
   if (!token.empty()) request.headers.emplace_back("X-Lockstep-Node", token);
   const Exchanged health = ask_briefly(std::move(request));
-  note_statements();
+  note_statements(platform_.waiter());
   // A stopping node refuses connections while it finishes its requests.
   if (!health) return health.error().cause.text.ends_with(std::strerror(ECONNREFUSED));
   denials = header_of(*health, "x-lockstep-node-reachable") == "false" ? denials + 1 : 0;

@@ -2,8 +2,7 @@
 // use it, and so may a forked process.
 #pragma once
 
-#include <sys/types.h>
-
+#include <cstdint>
 #include <expected>
 #include <functional>
 #include <memory>
@@ -12,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "client/http.h"
+#include "client/platform.h"
 #include "tls/context.h"
 
 namespace lockstep::client {
@@ -51,8 +50,8 @@ class Endpoint {
  public:
   using Exchanged = std::expected<Answer, NetworkError>;
 
-  // `options` outlives it.
-  Endpoint(const ClusterOptions& options, HostPort address);
+  // The references outlive it.
+  Endpoint(Platform& platform, const ClusterOptions& options, HostPort address);
 
   // Sends a request that a healthy node answers within node_timeout.
   Exchanged ask_briefly(Request request, const Receiver& receiver = {});
@@ -67,7 +66,7 @@ class Endpoint {
 
  private:
   struct Channel {
-    HttpConnection connection;
+    std::unique_ptr<Transport> connection;
     std::string token;  // X-Lockstep-Node of its last response.
   };
   using Opened = std::expected<Channel, NetworkError>;
@@ -80,10 +79,11 @@ class Endpoint {
   void keep(Channel channel);
   bool is_alive(const std::string& token, int& denials);
 
+  Platform& platform_;
   const ClusterOptions& options_;
   const HostPort address_;
   std::vector<Channel> idle_;  // These two need the shared lock.
-  pid_t owner_;
+  std::int64_t owner_;
 };
 
 }  // namespace lockstep::client

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "base/time.h"
 #include "client/stream/sql_tokens.h"
 
 namespace lockstep::client {
@@ -60,12 +59,11 @@ bool Record::add(std::span<const Statement* const> sent, const Reply& reply, std
     entry.statements.push_back(*statement);
   }
   entry.digest = digest_of(reply, skipped, rowid);
-  note_activity();
   return true;
 }
 
-bool Record::is_stale() const {
-  return std::chrono::steady_clock::now() - active_at_ > kRecordIdleMax;
+bool Record::is_stale(TimePoint now) const {
+  return now - active_at_ > kRecordIdleMax;
 }
 
 bool Record::has_only_locked() const {

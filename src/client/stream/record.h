@@ -4,12 +4,12 @@
 // caller would have sent the same statements had it begun then, so it can continue.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <span>
 #include <utility>
 #include <vector>
 
+#include "base/time.h"
 #include "client/stream/pipeline.h"
 
 namespace lockstep::client {
@@ -32,10 +32,11 @@ class Record {
   // Returns false if the transaction can no longer be repeated.
   bool add(std::span<const Statement* const> sent, const Reply& reply, std::size_t skipped,
            std::int64_t rowid);
-  void note_activity() { active_at_ = std::chrono::steady_clock::now(); }
+  // The server has answered a request of the transaction.
+  void note_activity(TimePoint now) { active_at_ = now; }
 
   // The server may have forgotten whether the transaction timed out or was cancelled.
-  [[nodiscard]] bool is_stale() const;
+  [[nodiscard]] bool is_stale(TimePoint now) const;
   // No result would show that another transaction has had the lock meanwhile.
   [[nodiscard]] bool has_only_locked() const;
   [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }
@@ -46,7 +47,7 @@ class Record {
  private:
   std::vector<Entry> entries_;
   std::size_t bytes_ = 0;
-  std::chrono::steady_clock::time_point active_at_;
+  TimePoint active_at_;
 };
 
 }  // namespace lockstep::client

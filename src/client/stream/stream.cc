@@ -1,7 +1,5 @@
 #include "client/stream/stream.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <utility>
 
@@ -41,7 +39,7 @@ Outcome without_effect(const Reply& reply, const Call& call) {
 
 }  // namespace
 
-Stream::Stream(Cluster& cluster) : cluster_(cluster), process_(::getpid()) {}
+Stream::Stream(Cluster& cluster) : cluster_(cluster), process_(cluster.platform().process_id()) {}
 
 Stream::State Stream::state() const {
   if (failure_) return State::failed;
@@ -153,8 +151,9 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
     began_with_savepoint_ = first == Kind::savepoint && !unsent_begin_;
     batch.commits = !unsent_begin_ && (first == Kind::read || first == Kind::write);
   }
-  if (record_ && (ends_snapshot || record_->is_stale() || !batch.rest.front().is_recordable ||
-                  (batch.commits && record_->has_only_locked())))
+  if (record_ &&
+      (ends_snapshot || record_->is_stale(cluster_.platform().now()) ||
+       !batch.rest.front().is_recordable || (batch.commits && record_->has_only_locked())))
     record_.reset();
 
   Call call(cluster_, options, cluster_id_);
@@ -210,7 +209,8 @@ bool Stream::has_dropped_all_objects(const CallOptions& options) {
 }
 
 void Stream::check_process() {
-  if (const pid_t self = ::getpid(); std::exchange(process_, self) == self) return;
+  const std::int64_t self = cluster_.platform().process_id();
+  if (std::exchange(process_, self) == self) return;
   if (is_open_)
     failure_ = Outcome{Outcome::Kind::error, "TRANSACTION_ABORTED",
                        "the transaction belongs to the parent of this process"};

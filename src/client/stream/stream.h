@@ -9,8 +9,6 @@
 // transaction stays the parent's.
 #pragma once
 
-#include <sys/types.h>
-
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -120,7 +118,7 @@ class Stream {
   void replace();
 
   Cluster& cluster_;
-  pid_t process_;
+  std::int64_t process_;
   std::optional<std::string> baton_;
   std::optional<std::size_t> owner_;  // The node that ran the last request.
   std::string cluster_id_;            // Its cluster, if the server's stream still exists.

@@ -121,6 +121,7 @@ void Stream::note_reply(const Sent& sent, const Reply& reply, const Call& call) 
     if (!was_open) record_.emplace(pragmas_, before);
     if (record_ && !record_->add(sent, reply, pragma_count, before.last_insert_rowid))
       record_.reset();
+    if (record_) record_->note_activity(cluster_.platform().now());
   }
 }
 
@@ -217,7 +218,7 @@ void Stream::keep_alive() {
   if (reply.is_intended()) record_.reset();
   if (has_failed_keep_alive_) return;
   baton_ = reply.baton;
-  if (record_) record_->note_activity();
+  if (record_) record_->note_activity(cluster_.platform().now());
 }
 
 void Stream::replace() {
