@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/features/sql/stream_routes.h"
+#include "sim/features/sql/transaction_sql.h"
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
@@ -268,50 +269,16 @@ void StreamSender::record_statement(Unit& unit, std::size_t position, const hran
 void StreamSender::run_transaction() {
   open([this] {
     Unit& unit = new_unit();
-    draw_transaction();
+    const bool sets_quoting = client_.sql.has_quoted_strings() &&
+                              client_.world.upgrades().starts_at(wire::kQuotingVersion);
+    const StatementList statements = draw_transaction(client_.sql, rng_, sets_quoting, queries_);
+    unsent_.assign(statements.begin(), statements.end());
     for (hrana::Statement& each : unsent_)
       if (each.role == Role::write || each.role == Role::commit) each.sql += unit.tag();
     if (unsent_.back().role == Role::commit && rng_.chance(1, 4))
       return send_whole_transaction(unit);
     continue_transaction(unit);
   });
-}
-
-void StreamSender::draw_transaction() {
-  unsent_ = {one_of<hrana::Statement>(rng_, {{Role::begin, "BEGIN"},
-                                             {Role::begin, "BEGIN"},
-                                             {Role::begin, "begin deferred transaction"},
-                                             {Role::begin_immediate, "BEGIN IMMEDIATE"},
-                                             {Role::begin_immediate, "BEGIN EXCLUSIVE"}})};
-  for (std::uint64_t left = rng_.below(3); left > 0; --left) unsent_.push_back(client_.sql.query());
-  if (rng_.chance(1, 8)) unsent_.push_back({Role::setting, "PRAGMA defer_foreign_keys = ON"});
-  if (rng_.chance(1, 12))
-    for (const hrana::Statement& each : client_.sql.temporary_objects()) unsent_.push_back(each);
-  add_block(0);
-  unsent_.insert(unsent_.end(), queries_.begin(), queries_.end());
-  if (rng_.chance(1, 8))
-    unsent_.push_back({Role::rollback, "ROLLBACK"});
-  else
-    unsent_.push_back({Role::commit, one_of(rng_, {"COMMIT", "COMMIT", "END TRANSACTION"})});
-}
-
-// Savepoints nest, and share two names.
-void StreamSender::add_block(unsigned depth) {
-  for (std::uint64_t left = rng_.between(1, depth == 0 ? 4 : 2); left > 0; --left) {
-    if (depth < 2 && rng_.chance(1, 5)) {
-      const std::string name = rng_.chance(1, 2) ? "s" : "t";
-      unsent_.push_back({Role::savepoint, "SAVEPOINT " + name});
-      add_block(depth + 1);
-      if (rng_.chance(1, 2)) unsent_.push_back({Role::rollback_to, "ROLLBACK TO " + name});
-      if (rng_.chance(1, 2)) unsent_.push_back({Role::release, "RELEASE " + name});
-      continue;
-    }
-    if (client_.sql.has_quoted_strings() &&
-        client_.world.upgrades().starts_at(wire::kQuotingVersion) && rng_.chance(1, 5))
-      unsent_.push_back(client_.sql.quoting_setting());
-    unsent_.push_back(client_.sql.statement());
-    if (rng_.chance(1, 8)) unsent_.push_back(client_.sql.counters());
-  }
 }
 
 void StreamSender::run_read_only_transaction() {

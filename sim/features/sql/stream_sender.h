@@ -40,8 +40,6 @@ class StreamSender {
   void record_statement(Unit& unit, std::size_t position, const hrana::Operation& first,
                         const Delivery& delivery, const hrana::Reply& reply);
 
-  void draw_transaction();
-  void add_block(unsigned depth);
   hrana::Operation next_batch(Unit& unit, std::size_t count);
   void send_whole_transaction(Unit& unit);
   void continue_transaction(Unit& unit);
