@@ -162,6 +162,10 @@ class Machine final : private api::SupervisorHost {
   [[nodiscard]] bool listening() const { return alive() && !process_->is_draining; }
   // What is being repaired. Precondition: repairing().
   [[nodiscard]] std::string why_repairing() const { return process_->supervisor->damage(); }
+  // The value of lockstep_repairs_total, which raises the alert about corruption.
+  [[nodiscard]] std::uint64_t repairs_begun() const {
+    return alive() ? process_->supervisor->repairs_begun() : 0;
+  }
   [[nodiscard]] bool paused() const { return alive() && process_->gate->paused(); }
   // It has given its lanes jobs that are not done yet.
   [[nodiscard]] bool waits_for_disk() const {

@@ -356,6 +356,9 @@ void NodeSupervisor::node_ended(const node::End& end) {
       process_.log.write(LogLevel::info, "node",
                          "reopening the database with the snapshot received from another node");
       break;
+    case node::End::Kind::reuse:
+      reuse_ = end;
+      break;
     case node::End::Kind::repair:
       process_.log.write(LogLevel::error, "node", "closing the damaged database to repair it");
       if (!LOCKSTEP_BUG(reopen_forgets_damage)) damage_ = end.error;

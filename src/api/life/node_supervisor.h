@@ -87,7 +87,7 @@ class NodeSupervisor {
   // The ID of the member with this Raft address. It is empty if there is none, or no node serves.
   [[nodiscard]] std::string member_at(const std::string& address) const;
   [[nodiscard]] std::uint64_t snapshots_installed() const { return snapshots_installed_; }
-  // A migration does not count.
+  // A migration does not count, nor does the replacement of a database that is only stale.
   [[nodiscard]] std::uint64_t repairs_begun() const { return repairs_begun_; }
 
  private:
@@ -103,6 +103,8 @@ class NodeSupervisor {
   void find_moved_members();
   void open_failed(const Error& error);
   void repair(const Error& damage);
+  void reuse_database(const node::End& end);
+  void start_repair(bool migrates, Duration pause);
   void repair_finished(const Status& status, bool was_migration);
   void start_soon();
   void start_node();
@@ -119,6 +121,7 @@ class NodeSupervisor {
   std::shared_ptr<WriteQueue> write_queue_;
   std::optional<raft::Membership> recovery_;  // From raft/peers.json, until that is renamed.
   std::optional<Error> damage_;  // What a running node found in its database, until it is repaired.
+  std::optional<node::End> reuse_;  // From a node that has ended so, until the next incarnation.
   bool was_member_ = false;
   node::LeaderChanges leader_changes_;
   node::PreferencePause preference_pause_;

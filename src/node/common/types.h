@@ -140,6 +140,12 @@ struct DiskStatus {
   std::uint64_t needed_bytes = 0;  // The size of disk on which a restore fits. 0: unknown.
 };
 
+// See node/snapshot/space_gate.h. It is empty unless a snapshot waits for disk space.
+struct SnapshotShortage {
+  std::string warning;
+  std::uint64_t disk_bytes = 0;  // The size of disk with which the transfer would begin.
+};
+
 struct NodeStatus {
   NodeId self;
   std::string raft_addr;
@@ -184,9 +190,17 @@ struct NodeStatus {
   LeaderChanges leader_changes;
   PreferenceStatus preference;
   DiskStatus disk;
+  SnapshotShortage snapshot_shortage;
   std::string identity_warning;  // Two running processes have the same node ID.
 
   [[nodiscard]] bool lacks_space() const { return disk_full || !disk.full_warning.empty(); }
+};
+
+// The permission to overwrite the database file with a snapshot (node/snapshot/space_gate.h).
+struct ReusePermit {
+  NodeId source;
+  LogIndex confirmed;     // Enough other members have a snapshot at this index or later.
+  LogIndex manifest_max;  // The permit is void if this node's manifest has passed this index.
 };
 
 // How a node ends by itself.
@@ -196,8 +210,10 @@ struct End {
     reopen,   // to be destroyed and opened again at once: an image waits to become its database
     repair,   // likewise, but its database is damaged: node/health/repair.h comes first
     removed,  // it was removed from its cluster before it was opened, and was not told to join
+    reuse,    // Its database is intact but stale, and a snapshot fits only in its place.
   } kind = Kind::failed;
   Error error;
+  ReusePermit permit = {};  // For Kind::reuse.
 };
 
 }  // namespace lockstep::node
