@@ -16,6 +16,8 @@
  "A write returns what plain SQLite returns for the same committed requests."},
 {"rows differ from plain SQLite", Topic::database,
  "The tables equal those of plain SQLite after the same committed requests."},
+{"wrong outcome of a vector check", Topic::requests,
+ "A vector that does not fit its index is refused if check_vectors is on, and stored otherwise."},
 {"random seed reused", Topic::requests,
  "No two committed writes draw their random numbers from the same seed."},
 {"query result differs from plain SQLite", Topic::database,

@@ -62,5 +62,7 @@
 {"statistics_unbounded", "the statement statistics never evict an entry"},
 {"search_swallows_interrupt", "a vector search that is interrupted returns the rows found so far"},
 {"search_ignores_where", "a vector search ignores the WHERE clause of a partial index"},
+{"vector_check_skips_streams", "a stream's transaction ignores the setting check_vectors"},
+{"refused_vector_kept", "a statement that is refused for a wrong vector keeps its rows"},
 {"old_schema_kept", "a reader prepares and describes statements with the schema that it last saw"},
 {"stream_settings_leak", "the PRAGMAs of a stream stay set for the next user of the connection"},
