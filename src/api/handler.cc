@@ -23,6 +23,7 @@
 #include "api/request/request_note.h"
 #include "api/request/routes.h"
 #include "api/request/write_queue.h"
+#include "api/text/lenient_base64.h"
 #include "api/text/user_text.h"
 #include "base/bugs.h"
 #include "base/check.h"
@@ -182,17 +183,24 @@ void judge_forwarded(Context& context, const Route& route, ExchangePtr exchange)
               }));
 }
 
-// libSQL's server keeps a database for each namespace. Ignoring the header would let two tenants
-// share this cluster's only database without noticing.
+// libSQL's server keeps a database for each namespace. Ignoring the headers that name one would let
+// two tenants share this cluster's only database without noticing.
 Status check_namespace(const Request& request, const HandlerOptions& options) {
   constexpr std::size_t kShownMax = 64;
-  for (const auto& [name, value] : request.headers) {
-    if (name != "x-namespace"sv || value == "default"sv || value == options.namespace_name)
-      continue;
+  for (const auto& [header, value] : request.headers) {
+    const bool is_encoded = header == "x-namespace-bin"sv;
+    if (is_encoded ? value.empty() : header != "x-namespace"sv) continue;
+    const std::optional<std::string> name =
+        is_encoded ? from_lenient_base64(value) : std::optional<std::string>(value);
+    if (!name)
+      return fail(Errc::invalid, "the x-namespace-bin header \"" +
+                                     escape_controls(value.substr(0, kShownMax)) +
+                                     "\" is not base64. Remove it, or encode the name");
+    if (*name == "default"sv || *name == options.namespace_name) continue;
     return fail(Errc::invalid, "unknown namespace \"" +
-                                   escape_controls(value.substr(0, kShownMax)) +
-                                   "\": a cluster has one database. Remove the x-namespace header, "
-                                   "or give the nodes this name with -namespace");
+                                   escape_controls(name->substr(0, kShownMax)) +
+                                   "\": a cluster has one database. Remove the " + header +
+                                   " header, or give the nodes this name with -namespace");
   }
   return {};
 }

@@ -127,7 +127,10 @@ Probe bad_header_probe(Rng& rng) {
   api::Headers& headers = probe.request.headers;
   switch (rng.below(4)) {
     case 0:
-      headers.emplace_back("x-namespace", "another\ntenant");
+      if (rng.derive("namespace header").chance(1, 2))
+        headers.emplace_back("x-namespace", "another\ntenant");
+      else
+        headers.emplace_back("x-namespace-bin", "YW5vdGhlcgp0ZW5hbnQ");  // The same in base64.
       probe.is_misaddressed = true;
       break;
     case 1:

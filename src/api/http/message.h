@@ -38,6 +38,7 @@ inline constexpr std::string_view kHeededHeaders[] = {"accept",
                                                       "x-lockstep-position",
                                                       "x-lockstep-read-level",
                                                       "x-namespace",
+                                                      "x-namespace-bin",
                                                       "x-request-id"};
 
 struct Request {
