@@ -49,7 +49,7 @@ function(lockstep_tests room)
                        PROPERTIES LABELS unit PROCESSORS 2 TIMEOUT 600 ENVIRONMENT RC_PARAMS=seed=1)
 endfunction()
 
-lockstep_tests(base lockstep_base_sim)
+lockstep_tests(base lockstep_base_sim lockstep_sqlite3)
 lockstep_tests(raft lockstep_raft_sim)
 lockstep_tests(wire lockstep_wire_sim)
 lockstep_tests(storage lockstep_storage_sim lockstep_sim)

@@ -3,7 +3,7 @@
 #include <ctime>
 #include <utility>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "options.h"
 #include "process.h"
 #include "shell_catalog.h"
@@ -136,7 +136,7 @@ Request Connection::request_for(client::Statement statement) {
   shim_visit_names(
       db_,
       [](void* found, const char* kind, const char* name) {
-        static_cast<Names*>(found)->insert({kind, client::bare_name(name)});
+        static_cast<Names*>(found)->insert({kind, bare_name(name)});
       },
       &request.own_names);
   request.quotes_strings_in_ddl = is_option_on(db_, SQLITE_DBCONFIG_DQS_DDL);

@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::library {
 namespace {
@@ -18,24 +18,15 @@ constexpr char kTableSchemaQuery[] =
 // Takes the next token off `sql` only if it is one of `words`.
 bool take_keyword(std::string_view& sql, std::initializer_list<std::string_view> words) {
   std::string_view rest = sql;
-  if (!client::is_one_of(client::next_token(rest), words)) return false;
+  if (!is_one_of(next_token(rest), words)) return false;
   sql = rest;
   return true;
 }
 
-// A doubled quote splits a name into several tokens.
-std::string take_identifier(std::string_view& sql) {
-  const std::string_view first = client::next_token(sql);
-  std::string name = client::bare_name(first);
-  while (!first.empty() && std::string_view("\"'`").contains(first[0]) && sql.starts_with(first[0]))
-    name += first[0] + client::bare_name(client::next_token(sql));
-  return name;
-}
-
 TableName take_table_name(std::string_view& sql) {
-  std::string first = take_identifier(sql);
+  std::string first = bare_name(next_token(sql));
   if (!take_keyword(sql, {"."})) return {"", std::move(first)};
-  return {std::move(first), take_identifier(sql)};
+  return {std::move(first), bare_name(next_token(sql))};
 }
 
 struct TableCopy {
@@ -47,7 +38,7 @@ struct TableCopy {
 std::optional<TableCopy> table_copy(const client::Statement& statement) {
   std::string_view sql = statement.sql;
   TableName target;
-  while (take_keyword(sql, {";"})) continue;
+  sql = skip_to_statement(sql);
   if (take_keyword(sql, {"create"})) {
     take_keyword(sql, {"temp", "temporary"});
     if (!take_keyword(sql, {"table"})) return {};
@@ -58,13 +49,13 @@ std::optional<TableCopy> table_copy(const client::Statement& statement) {
   }
   bool selects = false;
   int depth = 0;
-  for (auto token = client::next_token(sql); !token.empty(); token = client::next_token(sql)) {
+  for (auto token = next_token(sql); !token.empty(); token = next_token(sql)) {
     depth += static_cast<int>(token == "(") - static_cast<int>(token == ")");
     if (depth != 0) continue;
-    if (client::is_one_of(token, {"values", "update", "delete"})) break;
-    if (client::is_one_of(token, {"into"})) target = take_table_name(sql);
-    selects = selects || client::is_one_of(token, {"select"});
-    if (!selects || !client::is_one_of(token, {"from"})) continue;
+    if (is_one_of(token, {"values", "update", "delete"})) break;
+    if (is_one_of(token, {"into"})) target = take_table_name(sql);
+    selects = selects || is_one_of(token, {"select"});
+    if (!selects || !is_one_of(token, {"from"})) continue;
     std::string source = take_table_name(sql).table;
     if (source == target.table) break;
     return TableCopy{std::move(source), std::move(target)};
@@ -89,7 +80,7 @@ std::optional<TableName> dropped_table(const client::Statement& statement) {
   if (statement.kind != client::Statement::Kind::write || statement.changes_rows)
     return std::nullopt;
   std::string_view sql = statement.sql;
-  while (take_keyword(sql, {";"})) continue;
+  sql = skip_to_statement(sql);
   if (!take_keyword(sql, {"drop"}) || !take_keyword(sql, {"table"})) return std::nullopt;
   if (take_keyword(sql, {"if"})) take_keyword(sql, {"exists"});
   return take_table_name(sql);

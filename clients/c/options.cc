@@ -5,7 +5,7 @@
 #include <exception>
 #include <set>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "handles.h"
 #include "process.h"
 #include "sql_text.h"
@@ -18,7 +18,7 @@ constexpr auto kParserLimitErrors = std::to_array<std::string_view>(
      "too many arguments on function", "Recursion limit"});
 
 bool starts_with_one_of(std::string_view sql, std::initializer_list<std::string_view> words) {
-  return client::is_one_of(first_word(sql), words);
+  return is_one_of(first_word(sql), words);
 }
 
 // SQLite checks these limits while it parses, before it looks for a table. So the empty in-memory

@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "process.h"
 
 namespace lockstep::library {
@@ -79,7 +79,7 @@ bool has_any(const Names& names, const Names& wanted) {
 
 // Adds the reason to an error about a name that only the program has.
 void explain_missing_name(const Names& own, Verdict& verdict) {
-  const std::string message = client::bare_name(verdict.message);
+  const std::string message = bare_name(verdict.message);
   if (!message.contains("no such ") && !message.contains("unknown function")) return;
   for (const Name& name : own) {
     const bool is_named =
@@ -200,7 +200,7 @@ Verdict NameGuard::read_names() {
   if (!verdict.is_ok()) return verdict;
   ClusterNames names{database_.cluster.id(), version_in(results.at(0)), {local_time_name()}, {}};
   verdict = for_each_pair(results.at(1).rows, [&](const auto& kind, const auto& text) {
-    names.on_server.insert({kind, client::bare_name(text)});
+    names.on_server.insert({kind, bare_name(text)});
   });
   if (!verdict.is_ok()) return verdict;
   verdict = for_each_pair(results.at(2).rows, [&](const auto& object, const auto& sql) {

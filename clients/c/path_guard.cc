@@ -3,7 +3,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "process.h"
 
 namespace lockstep::library {
@@ -13,10 +13,9 @@ namespace {
 bool creates_table(const client::Statement& statement) {
   if (statement.kind != client::Statement::Kind::write || statement.creates_objects) return false;
   std::string_view sql = statement.sql;
-  std::string_view first = client::next_token(sql);
-  while (first == ";") first = client::next_token(sql);
-  return client::is_one_of(first, {"create"}) &&
-         client::is_one_of(client::next_token(sql), {"table", "view", "virtual"});
+  std::string_view first = next_token(sql);
+  while (first == ";") first = next_token(sql);
+  return is_one_of(first, {"create"}) && is_one_of(next_token(sql), {"table", "view", "virtual"});
 }
 
 }  // namespace

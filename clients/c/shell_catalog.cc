@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "handles.h"
 
 namespace lockstep::library {
@@ -60,7 +60,7 @@ int prepare_catalog_query(sqlite3* db, std::string_view sql, sqlite3_stmt*& hand
     sqlite3_str_append(text.get(), copied, static_cast<int>(end - copied));
   };
   const char* table = sql.data();  // It follows the last FROM.
-  for (auto token = client::next_token(sql); !token.empty(); token = client::next_token(sql)) {
+  for (auto token = next_token(sql); !token.empty(); token = next_token(sql)) {
     if (token == "FROM") table = sql.data();
     const std::string query = catalog_rows_query(token, {table, sql.data()});
     if (query.empty()) continue;

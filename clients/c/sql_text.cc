@@ -5,35 +5,17 @@
 #include <optional>
 #include <utility>
 
+#include "base/text/sql_splitter.h"
+#include "base/text/sql_tokens.h"
 #include "base/utf8.h"
-#include "client/stream/sql_tokens.h"
 #include "client/stream/system_tables.h"
 
 namespace lockstep::library {
 namespace {
 
-using client::bare_name;
-using client::is_one_of;
-using client::next_token;
-
-// Returns the length of the first statement, if a semicolon ends it. A trigger ends at "; END;".
-std::optional<std::size_t> statement_length(std::string_view sql) {
-  std::string_view rest = sql;
-  std::string_view token = first_word(rest);
-  while (is_one_of(token, {"explain", "query", "plan", "create", "temp", "temporary"}))
-    token = next_token(rest);
-  bool may_end = !is_one_of(token, {"trigger"});
-  for (std::string_view previous; !token.empty(); previous = token, token = next_token(rest)) {
-    if (token == ";" && may_end) return sql.size() - rest.size();
-    may_end = may_end || (previous == ";" && is_one_of(token, {"end"}));
-  }
-  return std::nullopt;
-}
-
 bool has_word(std::string_view sql, std::string_view word) {
   for (auto token = next_token(sql); !token.empty(); token = next_token(sql))
-    if (token.size() >= word.size() && token.front() != '\'' && bare_name(token) == word)
-      return true;
+    if (token.front() != '\'' && is_named(token, word)) return true;
   return false;
 }
 
@@ -53,22 +35,9 @@ std::string with_encoded_literals(std::string_view sql) {
   std::string encoded;
   const char* copied = sql.data();
   for (auto token = next_token(sql); !token.empty(); token = next_token(sql)) {
-    const char* const start = token.data();
-    std::string bytes;
-    // A doubled quote splits a literal into several tokens.
-    while (token.size() >= 2 && token.front() == '\'' && token.back() == '\'') {
-      bytes += token.substr(1, token.size() - 2);
-      if (sql.starts_with('\'')) {
-        bytes += '\'';
-        token = next_token(sql);
-        continue;
-      }
-      if (!is_valid_utf8(bytes)) {
-        encoded.append(copied, start).append(text_expression(bytes));
-        copied = sql.data();
-      }
-      break;
-    }
+    if (token.front() != '\'' || !is_in_quotes(token) || is_valid_utf8(token)) continue;
+    encoded.append(copied, token.data()).append(text_expression(unquoted(token)));
+    copied = sql.data();
   }
   return encoded.append(copied, sql.data());
 }
@@ -92,21 +61,21 @@ std::string translate_query(const std::string& sql, const std::string& path) {
 std::string_view first_statement(const char* text, std::size_t size_max) {
   for (std::size_t window = 1024;; window *= 4) {
     const std::string_view start(text, ::strnlen(text, std::min(window, size_max)));
-    if (const auto length = statement_length(start)) return start.substr(0, *length);
+    const std::optional<SqlSpan> span = find_statement(start);
+    if (span && span->has_semicolon) return start.substr(0, span->end);
     if (start.size() < window) return start;
   }
 }
 
 bool is_blank(std::string_view sql) {
-  return first_word(sql).empty();
+  return skip_to_statement(sql).empty();
 }
 
 bool has_comment(std::string_view sql) {
   while (!sql.empty()) {
-    const std::string_view before = sql;
-    const std::string_view token = next_token(sql);
-    const std::string_view gap = before.substr(0, before.size() - sql.size() - token.size());
-    if (gap.contains("--") || gap.contains("/*")) return true;
+    const SqlToken token = first_sql_token(sql);
+    if (token.kind == SqlToken::Kind::comment) return true;
+    sql.remove_prefix(token.text.size());
   }
   return false;
 }
@@ -119,9 +88,8 @@ bool has_or_fail(std::string_view sql) {
 }
 
 std::string_view first_word(std::string_view& sql) {
-  std::string_view token = next_token(sql);
-  while (token == ";") token = next_token(sql);
-  return token;
+  sql = skip_to_statement(sql);
+  return next_token(sql);
 }
 
 int explain_mode(std::string_view sql) {
@@ -188,7 +156,7 @@ Names names_used(std::string_view sql, bool has_zone_argument) {
         is_one_of(token, {"like", "glob", "regexp", "match", "current_date", "current_time",
                           "current_timestamp"}))
       names.insert({"function", word});
-    if (previous == "-" && token == ">") names.insert({"function", next == ">" ? "->>" : "->"});
+    if (token == "->" || token == "->>") names.insert({"function", word});
     if (is_one_of(previous, {"collate"})) names.insert({"collation", word});
     if (is_one_of(previous, {"using", "from", "join", "in", ",", "."}) && token.front() != '\'')
       names.insert({"module", word});
@@ -198,7 +166,7 @@ Names names_used(std::string_view sql, bool has_zone_argument) {
       ++date_depth;
     if (date_depth == 0) continue;
     if (token == ")") --date_depth;
-    if (std::string_view("?:@$").contains(token.front())
+    if (std::string_view("?:@$#").contains(token.front())
             ? has_zone_argument
             : token.size() > word.size() && is_zone_modifier(word))
       names.insert(local_time_name());

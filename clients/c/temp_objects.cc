@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text/json_string.h"
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::library {
 
@@ -20,10 +20,10 @@ struct TempObjects::Target {
 
   // The type is empty for a statement that is not about a table, view or trigger.
   static Target of(const SqlWords& words) {
-    if (words.size() < 3 || !client::is_one_of(words[0], {"create", "drop", "alter"})) return {};
-    const bool is_temp = client::is_one_of(words[1], {"temp", "temporary"});
+    if (words.size() < 3 || !is_one_of(words[0], {"create", "drop", "alter"})) return {};
+    const bool is_temp = is_one_of(words[1], {"temp", "temporary"});
     const std::size_t type = is_temp || words[1] == "virtual" ? 2 : 1;
-    if (!client::is_one_of(words[type], {"table", "view", "trigger"})) return {};
+    if (!is_one_of(words[type], {"table", "view", "trigger"})) return {};
     std::size_t name = type + 1;
     if (name + 2 < words.size() && words[name] == "if") name += words[name + 1] == "not" ? 3 : 2;
     Target target = at(words, name, words[type]);

@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::library {
 namespace {
@@ -16,12 +16,12 @@ constexpr char kDropViewsQuery[] =
 std::string plain_words(std::string_view sql) {
   constexpr std::size_t kBytesMax = 80;
   std::string words;
-  for (auto token = client::next_token(sql); !token.empty() && words.size() < kBytesMax;
-       token = client::next_token(sql)) {
+  for (auto token = next_token(sql); !token.empty() && words.size() < kBytesMax;
+       token = next_token(sql)) {
     if (token == "." && words.ends_with(" main")) {
       words.resize(words.rfind(' '));
     } else if (token != ";") {
-      words += (words.empty() ? "" : " ") + client::bare_name(token);
+      words += (words.empty() ? "" : " ") + bare_name(token);
     }
   }
   return words;

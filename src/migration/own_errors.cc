@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/text/sql_tokens.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 #include "wire/command.h"
 
 namespace lockstep::migration {
@@ -44,13 +44,12 @@ bool may_be_newer(std::string_view sql) {
 // As a table that is written or changed, and so is no function that gives rows.
 bool names_as_target(std::string_view sql, std::string_view table) {
   const std::string name = sql::to_lower(table.substr(table.starts_with("main.") ? 5 : 0));
-  sql::Tokens tokens(sql);
+  SqlTokens tokens(sql);
   std::string_view before, last;
   for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
-    const auto follows = [last](std::string_view word) { return sql::is_named(last, word); };
-    if (sql::is_named(token, name) &&
-        (follows("into") || follows("update") || follows("table") || follows("on") ||
-         (follows("from") && sql::is_named(before, "delete"))))
+    const auto follows = [last](std::string_view word) { return is_named(last, word); };
+    if (is_named(token, name) && (follows("into") || follows("update") || follows("table") ||
+                                  follows("on") || (follows("from") && is_named(before, "delete"))))
       return true;
     before = std::exchange(last, token);
   }

@@ -4,8 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::migration {
 namespace {
@@ -29,11 +28,6 @@ bool introduces_table(std::string_view word) {
   return word == "into" || word == "table" || word == "exists" || word == "references";
 }
 
-std::string unquoted_lower(std::string_view token) {
-  const bool is_quoted = token.size() >= 2 && std::string_view("\"`[").contains(token.front());
-  return sql::to_lower(is_quoted ? token.substr(1, token.size() - 2) : token);
-}
-
 }  // namespace
 
 bool is_same_sqlite(std::uint32_t one, std::uint32_t other) {
@@ -41,11 +35,11 @@ bool is_same_sqlite(std::uint32_t one, std::uint32_t other) {
 }
 
 std::string version_risk(std::string_view sql, bool same_sqlite) {
-  sql::Tokens tokens(sql);
+  SqlTokens tokens(sql);
   std::string before, last;
   bool is_read = false;
   for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
-    std::string word = token.front() == '\'' ? "'" : unquoted_lower(token);
+    std::string word = token.front() == '\'' ? "'" : bare_name(token);
     if (last.empty() || last == ";") is_read = word == "select";
     if (!is_read && word == "(" && !introduces_table(before)) {
       const bool has_changed = is_listed(kChangedFunctions, last) || last.starts_with("json");
@@ -56,7 +50,7 @@ std::string version_risk(std::string_view sql, bool same_sqlite) {
       // Another planner may return rows in another order, and sum() has changed too.
       if (word == "select" || word == "limit" || (word == "from" && last != "delete"))
         return "writes the result of a query";
-      if (word == ">" && last == "-") return "uses a JSON operator";
+      if (token == "->" || token == "->>") return "uses a JSON operator";
     }
     before = std::exchange(last, std::move(word));
   }

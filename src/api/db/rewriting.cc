@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "sql/util/tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::api {
 namespace {
@@ -20,7 +20,7 @@ struct Scope {
 bool is_of_dates(std::string_view name) {
   constexpr std::string_view kNames[] = {"date",      "time",     "datetime", "julianday",
                                          "unixepoch", "strftime", "timediff"};
-  return std::ranges::any_of(kNames, [&](auto each) { return sql::is_named(name, each); });
+  return std::ranges::any_of(kNames, [&](auto each) { return is_named(name, each); });
 }
 
 // With six decimals.
@@ -36,7 +36,7 @@ std::string rewritten(std::string_view sql, Rng* rng, std::optional<WallTime> no
   std::string text;
   std::size_t copied = 0;
   bool has_changed = false;
-  sql::Tokens tokens(sql);
+  SqlTokens tokens(sql);
   const auto replace = [&](std::size_t begin, std::string_view by) {
     text.append(sql.substr(copied, begin - copied)).append(by);
     copied = tokens.end();
@@ -44,22 +44,22 @@ std::string rewritten(std::string_view sql, Rng* rng, std::optional<WallTime> no
   std::vector<Scope> scopes(1);
   std::string_view before;
   for (auto token = tokens.next(); !token.empty(); before = std::exchange(token, tokens.next())) {
-    sql::Tokens ahead = tokens;
+    SqlTokens ahead = tokens;
     if (token == "(") {
       scopes.push_back({.of_dates = is_of_dates(before), .orders = scopes.back().orders});
       // As rqlite's parser prints it.
-      if (sql::is_named(before, "values") && before.end() == token.begin())
+      if (is_named(before, "values") && before.end() == token.begin())
         replace(tokens.begin(), " (");
     } else if (token == ")" && scopes.size() > 1) {
       scopes.pop_back();
     } else if (token == ";") {
       scopes.assign(1, {});
-    } else if (sql::is_named(before, "order") && sql::is_named(token, "by")) {
+    } else if (is_named(before, "order") && is_named(token, "by")) {
       scopes.back().orders = true;
-    } else if (now && scopes.back().of_dates && token.size() > 3 && sql::is_named(token, "now")) {
+    } else if (now && scopes.back().of_dates && token.size() > 3 && is_named(token, "now")) {
       replace(tokens.begin(), julian_day(*now));
       has_changed = true;
-    } else if (rng != nullptr && !scopes.back().orders && sql::is_named(token, "random") &&
+    } else if (rng != nullptr && !scopes.back().orders && is_named(token, "random") &&
                ahead.next() == "(" && ahead.next() == ")") {
       const std::size_t begin = std::exchange(tokens, ahead).begin();
       replace(begin, std::to_string(rng->next() >> 1));

@@ -1,5 +1,7 @@
 #include "base/text/internal_tables.h"
 
+#include "base/text/sql_tokens.h"
+
 namespace lockstep {
 namespace {
 
@@ -17,18 +19,13 @@ std::string folded_sql(std::string_view sql) {
   return text;
 }
 
-std::string folded_name(std::string_view token) {
-  const bool is_quoted = token.size() > 2 && std::string_view("\"'`[").contains(token.front());
-  return folded_sql(is_quoted ? token.substr(1, token.size() - 2) : token);
-}
-
 }  // namespace
 
 TableAction TableAction::of(std::span<const std::string_view> tokens) {
   std::size_t at = 0;
   const auto peek = [&] { return at < tokens.size() ? tokens[at] : std::string_view(); };
   const auto take = [&](std::string_view word) {
-    const bool matches = peek().size() == word.size() && folded_sql(peek()) == word;
+    const bool matches = is_keyword(peek(), word);
     if (matches) ++at;
     return matches;
   };
@@ -54,15 +51,15 @@ TableAction TableAction::of(std::span<const std::string_view> tokens) {
   action.spelling = peek();
   ++at;
   if (take(".")) {
-    if (folded_name(action.spelling) != "main") return {};
+    if (bare_name(action.spelling) != "main") return {};
     action.spelling = peek();
     ++at;
   }
   if (action.verb == Verb::other || (action.verb == Verb::rename && !take("rename")) ||
       (action.verb == Verb::empty && !peek().empty() && peek() != ";"))
     return {};
-  action.table = folded_name(action.spelling);
-  if (take("using")) action.module = folded_name(peek());
+  action.table = bare_name(action.spelling);
+  if (take("using")) action.module = bare_name(peek());
   return action;
 }
 

@@ -10,7 +10,7 @@
 #include <optional>
 
 #include "base/duration.h"
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "client/url.h"
 
 namespace lockstep::client {

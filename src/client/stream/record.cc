@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::client {
 namespace {

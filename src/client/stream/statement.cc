@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::client {
 namespace {

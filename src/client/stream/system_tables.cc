@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::client {
 

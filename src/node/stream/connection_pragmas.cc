@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/sql_tokens.h"
 #include "sql/sandbox/pragma_policy.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 
 namespace lockstep::node {
 
@@ -14,14 +14,14 @@ bool reads_connection_pragma(std::string_view sql) {
       {"analysis_limit", "cache_size", "cache_spill", "data_version", "database_list",
        "defer_foreign_keys", "query_only", "synchronous"});
   if (!sql::begins_with_word(sql, "pragma")) return false;
-  sql::Tokens tokens(sql);
+  SqlTokens tokens(sql);
   while (tokens.next() == ";") continue;
   std::string_view name = tokens.next();
-  if (sql::Tokens rest = tokens; rest.next() == ".") {
+  if (SqlTokens rest = tokens; rest.next() == ".") {
     name = rest.next();
     tokens = rest;
   }
-  const auto matches = [name](std::string_view each) { return sql::is_named(name, each); };
+  const auto matches = [name](std::string_view each) { return is_named(name, each); };
   // These have no effect, even with a value.
   if (matches("wal_checkpoint") || std::ranges::any_of(sql::kPragmasThatReport, matches))
     return true;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/text/sql_tokens.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
 
@@ -12,13 +13,7 @@ namespace {
 std::string content_of_index(std::string_view sql) {
   for (const sql::ModuleText::Option& option : sql::module_text(sql).options) {
     if (option.key.empty() || !std::string_view("content").starts_with(option.key)) continue;
-    std::string name = sql::to_lower(option.value);
-    if (name.size() < 2 || !std::string_view("'\"`[").contains(name.front())) return name;
-    const char quote = name.front();
-    name = name.substr(1, name.size() - 2);
-    for (std::size_t at = name.find(quote); quote != '[' && at != std::string::npos;)
-      at = name.erase(at, 1).find(quote, at + 1);
-    return name;
+    return bare_name(option.value);
   }
   return "";
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "shell/sql/shown.h"
 #include "shell/sql/temp_names.h"
 #include "shell/util/kind.h"
@@ -23,7 +23,7 @@ constexpr std::uint64_t kHeldResultBytesMax = 16U << 20U;
 
 bool depends_on_foreign_keys(const client::Statement& statement) {
   if (statement.is_setting()) return false;
-  return !is_read(statement) || client::bare_name(statement.sql).contains("foreign_keys");
+  return !is_read(statement) || bare_name(statement.sql).contains("foreign_keys");
 }
 
 bool needs_earlier_counters(std::span<const client::Statement> statements) {
@@ -243,8 +243,8 @@ Outcome Connection::attempt(const ScriptTransaction& transaction, bool commits,
 // space for a key. A request also explains a missing permission, and follows a proxy's redirect.
 bool Connection::gives_way(const Outcome& outcome, std::span<const client::Statement> statements) {
   const bool is_limit_of_streams =
-      client::is_one_of(outcome.code, {"response_too_large", "unauthorized", "sqlite_auth",
-                                       "not_lockstep", "leader_too_old", "tls_refused"}) ||
+      is_one_of(outcome.code, {"response_too_large", "unauthorized", "sqlite_auth", "not_lockstep",
+                               "leader_too_old", "tls_refused"}) ||
       (outcome.code == "TRANSACTION_TIMEOUT" && outcome.reason == "limit") ||
       (outcome.code != "SQLITE_CONSTRAINT" && outcome.message.contains("no room to remember the"));
   const bool only_reads = std::ranges::all_of(statements, is_read);

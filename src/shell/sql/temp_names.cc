@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "shell/util/kind.h"
 
 namespace lockstep::shell {
@@ -12,15 +12,15 @@ namespace {
 std::string object_name(const std::string& sql) {
   const auto tokens = first_tokens(sql);
   const auto is = [&](std::size_t at, std::string_view word) {
-    return at < tokens.size() && client::bare_name(tokens[at]) == word;
+    return at < tokens.size() && bare_name(tokens[at]) == word;
   };
   const auto kind = std::ranges::find_if(tokens, [](std::string_view token) {
-    return client::is_one_of(token, {"table", "view", "trigger", "index"});
+    return is_one_of(token, {"table", "view", "trigger", "index"});
   });
   auto at = static_cast<std::size_t>(kind - tokens.begin()) + 1;
   if (is(at, "if")) at += is(at + 1, "not") ? 3U : 2U;
   if (is(at, "temp") && is(at + 1, ".")) at += 2;
-  return at < tokens.size() && !is(at + 1, ".") ? client::bare_name(tokens[at]) : "";
+  return at < tokens.size() && !is(at + 1, ".") ? bare_name(tokens[at]) : "";
 }
 
 }  // namespace

@@ -5,14 +5,11 @@
 #include <vector>
 
 #include "base/text/internal_tables.h"
-#include "client/stream/sql_tokens.h"
+#include "base/text/sql_tokens.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {
-
-using client::is_one_of;
-using client::next_token;
 
 // WITH a AS (...), b AS (...) SELECT: what follows the definitions decides.
 Kind kind_of_with(std::string_view sql) {

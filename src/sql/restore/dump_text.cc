@@ -4,9 +4,9 @@
 #include <charconv>
 #include <utility>
 
+#include "base/text/sql_tokens.h"
 #include "sql/util/nesting.h"
 #include "sql/util/schema_text.h"
-#include "sql/util/tokens.h"
 
 namespace lockstep::sql {
 namespace {
@@ -45,7 +45,7 @@ std::optional<std::string> without_unistr(std::string_view literal) {
 
 void append_insert(std::string& text, std::string_view insert) {
   std::size_t copied = 0;
-  Tokens tokens(insert);
+  SqlTokens tokens(insert);
   for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
     if (token != "unistr") continue;
     const std::size_t begin = tokens.begin();
@@ -72,7 +72,7 @@ bool empties_sequence(const ScriptStatement& statement) {
 std::array<std::string_view, InternalTables::kTokens> leading_tokens(
     const ScriptStatement& statement) {
   std::array<std::string_view, InternalTables::kTokens> first;
-  Tokens tokens(statement.text);
+  SqlTokens tokens(statement.text);
   for (std::string_view& token : first) {
     token = tokens.next();
     if (token == "(") break;

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "sql/util/tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::sql {
 namespace {
@@ -104,7 +104,7 @@ bool is_on_by_default(std::string_view name) {
 }
 
 bool is_like_pragma(std::string_view sql) {
-  Tokens tokens(sql);
+  SqlTokens tokens(sql);
   std::string_view token = tokens.next();
   while (token == ";") token = tokens.next();
   for (const std::string_view word : {"explain"sv, "query"sv, "plan"sv})
@@ -116,7 +116,7 @@ bool is_like_pragma(std::string_view sql) {
 }
 
 bool sets_quoting(std::string_view sql) {
-  Tokens tokens(sql);
+  SqlTokens tokens(sql);
   std::string_view token = tokens.next();
   while (token == ";") token = tokens.next();
   if (!is_named(token, "pragma")) return false;
@@ -127,7 +127,7 @@ bool sets_quoting(std::string_view sql) {
     token = tokens.next();
   }
   return (is_named(name, kQuotingInDdl) || is_named(name, kQuotingInDml)) &&
-         (token == "=" || token == "(");
+         (token == "=" || token == "==" || token == "(");
 }
 
 }  // namespace lockstep::sql

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <charconv>
 
+#include "base/text/sql_tokens.h"
 #include "sql/exec/connection.h"
 #include "sql/sandbox/pragma_policy.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 
 namespace lockstep::sql {
 namespace {
@@ -25,9 +25,10 @@ int take_base(std::string_view& number) {
 
 // The text before the PRAGMA's value, or "" if it has none.
 std::string without_pragma_value(std::string_view sql) {
-  Tokens tokens(sql);
+  SqlTokens tokens(sql);
   for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next())
-    if (token == "=" || token == "(") return std::string(sql.substr(0, tokens.begin()));
+    if (token == "=" || token == "==" || token == "(")
+      return std::string(sql.substr(0, tokens.begin()));
   return "";
 }
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "base/text/sql_tokens.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 
 namespace lockstep::sql {
 namespace {
@@ -16,7 +16,7 @@ std::string control_words(std::string_view sql) {
   constexpr std::size_t kLongestForm = 32;
   if (!is_transaction_word(first_word(sql))) return {};
   std::string words;
-  Tokens tokens(sql);
+  SqlTokens tokens(sql);
   for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
     if (token == ";" && words.empty()) continue;
     if (token == ";" && is_blank(sql.substr(tokens.end()))) break;

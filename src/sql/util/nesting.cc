@@ -7,8 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::sql {
 namespace {
@@ -55,92 +54,45 @@ Lexeme lexeme_of_word(std::string_view word) {
   return operand;
 }
 
-// Splits a text exactly where SQLite's tokenizer does, as far as that can hide a keyword. Tokens
-// does not: it knows neither byte order marks nor the forms of parameters.
-class Lexer {
- public:
-  explicit Lexer(std::string_view sql) : sql_(sql) {}
-  [[nodiscard]] std::size_t offset() const { return at_; }
+Lexeme lexeme_of_sign(std::string_view sign) {
+  switch (sign.front()) {
+    case '(':
+      return Lexeme::open;
+    case ')':
+      return Lexeme::close;
+    case ',':
+      return Lexeme::comma;
+    case ';':
+      return Lexeme::semicolon;
+    case '.':
+      return Lexeme::dot;
+    default:
+      return Lexeme::operation;
+  }
+}
 
-  Lexeme next() {
-    skip_blank();
-    if (at_ == sql_.size() || sql_[at_] == '\0') return Lexeme::end_of_text;
-    const std::size_t begin = at_;
-    switch (const char first = sql_[at_++]) {
-      case '(':
-        return Lexeme::open;
-      case ')':
-        return Lexeme::close;
-      case ',':
-        return Lexeme::comma;
-      case ';':
-        return Lexeme::semicolon;
-      case '.':
-        return Lexeme::dot;
-      case '\'':
-      case '"':
-      case '`':
-      case '[':
-        // A doubled quote reads as two operands, which count like one.
-        skip_past(first == '[' ? "]" : sql_.substr(begin, 1));
-        return Lexeme::operand;
-      case '?':
-        skip_while([](char c) { return c >= '0' && c <= '9'; });
-        return Lexeme::operand;
-      case '$':
-      case '@':
-      case ':':
-      case '#':
-        skip_parameter_name();
-        return Lexeme::operand;
-      default:
-        if (!is_word(first)) {
-          skip_while([](char c) { return c == '=' || c == '>' || c == '<' || c == '|'; });
-          return Lexeme::operation;
-        }
-        skip_while(is_in_name);
-        return lexeme_of_word(sql_.substr(begin, at_ - begin));
-    }
-  }
+// Replicas of all releases must refuse the same statements. So a number counts as it always has:
+// the sign of its exponent is an operator, and a final dot leaves an operand due.
+bool has_signed_exponent(std::string_view number) {
+  return std::ranges::any_of(number, [](char c) { return c == '+' || c == '-'; });
+}
 
- private:
-  void skip_while(auto holds) {
-    while (at_ < sql_.size() && holds(sql_[at_])) ++at_;
+Lexeme lexeme_of(SqlToken::Kind kind, std::string_view token) {
+  switch (kind) {
+    case SqlToken::Kind::end:
+      return Lexeme::end_of_text;
+    case SqlToken::Kind::word:
+      return lexeme_of_word(token);
+    case SqlToken::Kind::sign:
+      return lexeme_of_sign(token);
+    case SqlToken::Kind::number:
+      return token.back() == '.' ? Lexeme::dot : Lexeme::operand;
+    case SqlToken::Kind::illegal:
+      return token.front() == '\0' ? Lexeme::end_of_text : Lexeme::operand;
+    default:
+      return Lexeme::operand;
   }
-  bool skip(std::string_view text) {
-    if (at_ == sql_.size() || sql_[at_] != text[0] || !sql_.substr(at_).starts_with(text))
-      return false;
-    at_ += text.size();
-    return true;
-  }
-  void skip_past(std::string_view end) {
-    const std::size_t found = sql_.find(end, at_);
-    at_ = found == std::string_view::npos ? sql_.size() : found + end.size();
-  }
-  void skip_blank() {
-    for (;;) {
-      skip_while(is_space);
-      if (skip("--"))
-        skip_past("\n");
-      else if (skip("/*"))
-        skip_past("*/");
-      else if (!skip("\xEF\xBB\xBF"))
-        return;
-    }
-  }
-  // As in Tcl, a name may contain "::" and end in an index, where quotes mean nothing.
-  void skip_parameter_name() {
-    do {
-      skip_while(is_in_name);
-    } while (skip("::"));
-    if (!skip("(")) return;
-    skip_while([](char c) { return c != ')' && !is_space(c); });
-    skip(")");
-  }
-
-  std::string_view sql_;
-  std::size_t at_ = 0;
-};
+}
 
 // The depth of one statement, fed token by token.
 class DepthCounter {
@@ -286,10 +238,15 @@ class DepthCounter {
 std::optional<TooDeep> find_too_deep(std::string_view sql, const NestingLimits& limits) {
   // Each level takes at least one byte.
   if (sql.size() < limits.depth_max / limits.operator_weight) return std::nullopt;
-  Lexer lexer(sql);
+  SqlTokens tokens(sql);
   DepthCounter counter(limits);
   for (std::size_t begin = 0;;) {
-    const Lexeme lexeme = counter.is_decided() ? Lexeme::end_of_text : lexer.next();
+    const std::string_view token = tokens.next();
+    const Lexeme lexeme =
+        counter.is_decided() ? Lexeme::end_of_text : lexeme_of(tokens.kind(), token);
+    if (lexeme == Lexeme::operand && tokens.kind() == SqlToken::Kind::number &&
+        has_signed_exponent(token))
+      counter.add(Lexeme::operation);
     if (lexeme != Lexeme::semicolon && lexeme != Lexeme::end_of_text) {
       counter.add(lexeme);
       continue;
@@ -297,7 +254,7 @@ std::optional<TooDeep> find_too_deep(std::string_view sql, const NestingLimits& 
     if (auto reason = counter.finish())
       return TooDeep{.offset = begin, .reason = std::move(*reason)};
     if (lexeme == Lexeme::end_of_text) return std::nullopt;
-    begin = lexer.offset();
+    begin = tokens.end();
   }
 }
 

@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/text/sql_tokens.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 
 namespace lockstep::sql {
 namespace {
@@ -23,23 +23,17 @@ void add_option(ModuleText& module, std::string_view argument) {
                             .value = std::string(trimmed(argument.substr(equals + 1)))});
 }
 
-// Names may be quoted.
-std::string name_of(std::string_view token) {
-  if (token.size() < 2 || is_in_name(token[0])) return to_lower(token);
-  return to_lower(token.substr(1, token.size() - 2));
-}
-
 }  // namespace
 
 ModuleText module_text(std::string_view sql) {
   ModuleText module;
-  Tokens tokens(sql);
+  SqlTokens tokens(sql);
   if (to_lower(tokens.next()) != "create" || to_lower(tokens.next()) != "virtual" ||
       to_lower(tokens.next()) != "table")
     return module;
   tokens.next();  // its name, whatever that is
   if (to_lower(tokens.next()) != "using") return module;
-  module.name = name_of(tokens.next());
+  module.name = bare_name(tokens.next());
   if (tokens.next() != "(") return module;
   // As SQLite hands it to the module: from its first token to its last.
   std::optional<std::size_t> begin;
@@ -61,17 +55,17 @@ ModuleText module_text(std::string_view sql) {
 }
 
 bool has_word(std::string_view sql, std::string_view word) {
-  Tokens tokens(sql);
+  SqlTokens tokens(sql);
   for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next())
-    if (token.size() == word.size() && to_lower(token) == word) return true;
+    if (is_keyword(token, word)) return true;
   return false;
 }
 
 std::string with_end(std::string_view sql) {
-  Tokens tokens(sql);
-  while (!tokens.next().empty()) {
-  }
-  return std::string(sql) + std::string(tokens.missing()) + ";\n";
+  SqlToken last;
+  for (std::string_view rest = sql; !rest.empty(); rest.remove_prefix(last.text.size()))
+    last = first_sql_token(rest);
+  return std::string(sql).append(last.is_blank() ? last.missing() : "").append(";\n");
 }
 
 std::string comment_line(std::string_view text) {

@@ -2,38 +2,26 @@
 
 #include <algorithm>
 
+#include "base/text/sql_splitter.h"
 #include "base/utf8.h"
-#include "sql/util/sql_text.h"
 
 namespace lockstep::sql {
 namespace {
 
 constexpr std::size_t kQuotedStatementBytes = 60;
 
-bool creates_trigger(const ScriptStatement& statement) {
-  const bool is_temporary = statement.has(1, "temp") || statement.has(1, "temporary");
-  return statement.has(0, "create") && statement.has(is_temporary ? 2 : 1, "trigger");
-}
-
 }  // namespace
 
 std::optional<ScriptStatement> Script::next() {
-  std::string_view token = tokens_.next();
-  while (token == ";") token = tokens_.next();
-  if (token.empty()) return std::nullopt;
-  ScriptStatement statement{.text = {}, .offset = tokens_.begin()};
-  std::size_t end = 0;
-  bool after_semicolon = false;
-  bool trigger_ended = false;  // The body of a trigger has semicolons, and ends with "; END".
-  for (std::size_t count = 0; !token.empty(); token = tokens_.next(), ++count) {
-    end = tokens_.end();
-    statement.has_semicolon = token == ";" && (trigger_ended || !creates_trigger(statement));
-    if (statement.has_semicolon) break;
-    if (count < statement.first.size()) statement.first.at(count) = token;
-    trigger_ended = after_semicolon && is_named(token, "end");
-    after_semicolon = token == ";";
-  }
-  statement.text = text_.substr(statement.offset, end - statement.offset);
+  const std::optional<SqlSpan> span = find_statement(text_.substr(next_));
+  if (!span) return std::nullopt;
+  const std::size_t size = span->end - span->begin;
+  ScriptStatement statement{.text = text_.substr(next_ + span->begin, size),
+                            .offset = next_ + span->begin,
+                            .has_semicolon = span->has_semicolon};
+  next_ += span->end;
+  SqlTokens tokens(statement.text.substr(0, span->has_semicolon ? size - 1 : size));
+  for (std::string_view& token : statement.first) token = tokens.next();
   return statement;
 }
 
@@ -54,7 +42,7 @@ std::string place_of(std::uint64_t line, std::string_view statement) {
 }
 
 std::string name_created_by(const ScriptStatement& statement) {
-  Tokens tokens(statement.text);
+  SqlTokens tokens(statement.text);
   std::string_view token = tokens.next();
   const auto skip_past = [&](std::initializer_list<std::string_view> words) {
     const auto is_token = [&token](std::string_view word) { return is_named(token, word); };
@@ -66,12 +54,11 @@ std::string name_created_by(const ScriptStatement& statement) {
     skip_past({","});
   } else if (statement.has(0, "create")) {
     skip_past({"table", "index", "view", "trigger"});
-    if (to_lower(token) == "if") skip_past({"exists"});
+    if (is_keyword(token, "if")) skip_past({"exists"});
   } else {
     return "";
   }
-  if (token.size() >= 2 && !is_in_name(token.front())) token = token.substr(1, token.size() - 2);
-  return to_lower(token);
+  return bare_name(token);
 }
 
 }  // namespace lockstep::sql

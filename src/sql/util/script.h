@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "sql/util/tokens.h"
+#include "base/text/sql_tokens.h"
 
 namespace lockstep::sql {
 
@@ -35,13 +35,13 @@ struct ScriptStatement {
 class Script {
  public:
   // The text outlives the Script and its statements.
-  explicit Script(std::string_view text) : text_(text), tokens_(text) {}
+  explicit Script(std::string_view text) : text_(text) {}
   // Returns the next statement that is not empty, or nullopt at the end of the text.
   std::optional<ScriptStatement> next();
 
  private:
   std::string_view text_;
-  Tokens tokens_;
+  std::size_t next_ = 0;  // The end of the last statement.
 };
 
 // Returns "line 13: INSERT INTO t VALUES(...", with at most 60 bytes of the statement.

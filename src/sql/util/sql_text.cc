@@ -2,36 +2,19 @@
 
 #include <algorithm>
 
+#include "base/text/sql_tokens.h"
+
 namespace lockstep::sql {
 
 bool is_space(char c) {
-  return c == ' ' || (c >= '\t' && c <= '\r');
+  return is_sql_space(c);
 }
 
 bool is_word(char c) {
-  return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_' ||
-         (static_cast<unsigned char>(c) & 0x80) != 0;
+  return c != '$' && is_in_sql_name(c);
 }
 
 namespace {
-
-// Drops what SQLite's tokenizer skips before a statement.
-std::string_view skip_blank(std::string_view sql) {
-  for (;;) {
-    while (!sql.empty() && (is_space(sql[0]) || sql[0] == ';')) sql.remove_prefix(1);
-    if (sql.starts_with("\xEF\xBB\xBF")) {
-      sql.remove_prefix(3);
-    } else if (sql.starts_with("--")) {
-      const auto end = sql.find('\n');
-      sql.remove_prefix(end == std::string_view::npos ? sql.size() : end + 1);
-    } else if (sql.starts_with("/*")) {
-      const auto end = sql.find("*/", 2);
-      sql.remove_prefix(end == std::string_view::npos ? sql.size() : end + 2);
-    } else {
-      return sql;
-    }
-  }
-}
 
 std::string_view skip_spaces(std::string_view sql) {
   while (!sql.empty() && is_space(sql[0])) sql.remove_prefix(1);
@@ -59,14 +42,12 @@ std::string to_lower(std::string_view text) {
 }
 
 std::string first_word(std::string_view sql) {
-  sql = skip_blank(sql);
-  return to_lower(take_word(sql));
+  const SqlToken token = first_sql_token(skip_to_statement(sql));
+  return token.kind == SqlToken::Kind::word ? to_lower(token.text) : std::string();
 }
 
 bool begins_with_word(std::string_view sql, std::string_view word) {
-  sql = skip_blank(sql);
-  return std::ranges::equal(sql.substr(0, word.size()), word, {}, lower) &&
-         (sql.size() == word.size() || !is_word(sql[word.size()]));
+  return is_keyword(first_sql_token(skip_to_statement(sql)).text, word);
 }
 
 bool is_row_word(std::string_view word) {
@@ -75,13 +56,14 @@ bool is_row_word(std::string_view word) {
 }
 
 bool is_blank(std::string_view sql) {
-  return skip_blank(sql).empty();
+  return skip_to_statement(sql).empty();
 }
 
+// This follows rqlite's pattern and not SQLite's tokens: a comment after PRAGMA ends the match.
 bool is_disallowed_pragma(std::string_view sql) {
   constexpr std::string_view kPragma = "pragma";
   if (!begins_with_word(sql, kPragma)) return false;
-  sql = skip_spaces(skip_blank(sql).substr(kPragma.size()));
+  sql = skip_spaces(skip_to_statement(sql).substr(kPragma.size()));
   std::string name = to_lower(take_word(sql));
   sql = skip_spaces(sql);
   if (sql.starts_with('.')) {

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "base/text/sql_tokens.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 
 namespace lockstep::sql::vectors {
 namespace {
@@ -15,21 +15,8 @@ namespace {
 constexpr auto kIgnoredOptions = std::to_array<std::string_view>(
     {"type", "compress_neighbors", "max_neighbors", "alpha", "search_l", "insert_l"});
 
-bool has_quotes(std::string_view token) {
-  return token.size() >= 2 && std::string_view("'\"`[").contains(token.front()) &&
-         token.back() == (token.front() == '[' ? ']' : token.front());
-}
-
-std::string without_quotes(std::string_view token) {
-  if (!has_quotes(token)) return std::string(token);
-  std::string text;
-  for (std::size_t i = 1; i + 1 < token.size(); i += token[i] == token.back() ? 2 : 1)
-    text += token[i];
-  return text;
-}
-
 Status read_option(std::string_view token, IndexText& index) {
-  std::string option = to_lower(without_quotes(token));
+  std::string option = to_lower(unquoted(token));
   std::erase_if(option, is_space);
   const std::string_view key = std::string_view(option).substr(0, option.find('='));
   if (option == "metric=l2")
@@ -47,7 +34,7 @@ Status read_option(std::string_view token, IndexText& index) {
 
 Result<IndexText> parse_index(std::string_view sql) {
   constexpr char kWrongKey[] = "its only key must be libsql_vector_idx(COLUMN)";
-  Tokens tokens(sql);
+  SqlTokens tokens(sql);
   std::string_view token = tokens.next();
   while (!token.empty() && token != "(") token = tokens.next();
   // Schema tools put an expression in parentheses of its own.
@@ -56,7 +43,8 @@ Result<IndexText> parse_index(std::string_view sql) {
   if (!is_named(token, "libsql_vector_idx") || tokens.next() != "(")
     return fail(Errc::invalid, kWrongKey);
   IndexText index{.column = tokens.next()};
-  if (index.column.empty() || (!is_in_name(index.column.front()) && !has_quotes(index.column)))
+  if (index.column.empty() ||
+      (!is_in_sql_name(index.column.front()) && !is_in_quotes(index.column)))
     return fail(Errc::invalid, kWrongKey);
   while ((token = tokens.next()) == ",") TRY(read_option(tokens.next(), index));
   if (token != ")") return fail(Errc::invalid, kWrongKey);
@@ -74,9 +62,9 @@ Result<IndexText> parse_index(std::string_view sql) {
 }
 
 std::string bare_name(std::string_view name) {
-  Tokens tokens(name);
+  SqlTokens tokens(name);
   if (is_named(tokens.next(), "main") && tokens.next() == ".") name.remove_prefix(tokens.end());
-  return without_quotes(name);
+  return unquoted(name);
 }
 
 }  // namespace lockstep::sql::vectors

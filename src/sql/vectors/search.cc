@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "base/bugs.h"
+#include "base/text/sql_tokens.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/util/schema_text.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 #include "sql/vectors/distance.h"
 #include "sql/vectors/index_text.h"
 #include "sql/vectors/value.h"
@@ -98,11 +98,11 @@ Searched<std::string> with_plain_strings(sqlite3* db, std::string_view table,
   std::ranges::sort(columns);
   std::string text;
   std::size_t copied = 0;
-  Tokens tokens(where);
+  SqlTokens tokens(where);
   for (std::string_view token = tokens.next(); !token.empty(); token = tokens.next()) {
     if (!token.starts_with('"')) continue;
     const std::string word = bare_name(token);
-    const std::string_view next = Tokens(tokens).next();
+    const std::string_view next = tokens.peek();
     if (next == "." || next == "(" || std::ranges::binary_search(columns, to_lower(word))) continue;
     text.append(where.substr(copied, tokens.begin() - copied)).append(" '");
     for (const char c : word) text.append(c == '\'' ? 2 : 1, c);

@@ -7,8 +7,8 @@
 
 #include "base/hash.h"
 #include "base/instruments.h"
+#include "base/text/sql_tokens.h"
 #include "sql/util/sql_text.h"
-#include "sql/util/tokens.h"
 
 namespace lockstep::node {
 namespace {
@@ -21,26 +21,12 @@ struct SavepointStatement {
   std::string name = {};
 };
 
-// Returns nullopt if the token is not a name.
-std::optional<std::string> unquoted_name(std::string_view token) {
-  if (token.empty()) return std::nullopt;
-  const char first = token.front();
-  if (sql::is_word(first))
-    return first >= '0' && first <= '9' ? std::nullopt : std::optional(std::string(token));
-  const char quote = first == '[' ? ']' : first;
-  if (!std::string_view("'\"`[").contains(first) || token.size() < 2 || token.back() != quote)
-    return std::nullopt;
-  std::string name;
-  for (std::size_t i = 1; i + 1 < token.size(); i += token[i] == quote ? 2 : 1) name += token[i];
-  return name;
-}
-
 std::optional<SavepointStatement> parse_savepoint_statement(std::string_view text) {
   using enum SavepointStatement::Verb;
-  sql::Tokens tokens(text);
+  SqlTokens tokens(text);
   std::string_view token = tokens.next();
   const auto accept = [&](std::string_view word) {
-    if (token.size() != word.size() || sql::to_lower(token) != word) return false;
+    if (!is_keyword(token, word)) return false;
     token = tokens.next();
     return true;
   };
@@ -54,9 +40,11 @@ std::optional<SavepointStatement> parse_savepoint_statement(std::string_view tex
     statement.verb = roll_back;
   }
   if (!accept("savepoint") && statement.verb == create) return std::nullopt;
-  std::optional<std::string> name = unquoted_name(token);
-  if (!name || !sql::is_blank(text.substr(tokens.end()))) return std::nullopt;
-  statement.name = std::move(*name);
+  const bool is_name = tokens.kind() == SqlToken::Kind::word ||
+                       tokens.kind() == SqlToken::Kind::quoted_name ||
+                       tokens.kind() == SqlToken::Kind::string;
+  if (!is_name || !sql::is_blank(text.substr(tokens.end()))) return std::nullopt;
+  statement.name = unquoted(token);
   return statement;
 }
 
