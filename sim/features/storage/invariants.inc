@@ -32,3 +32,8 @@
  "A pass of the scrub reports injected damage to the data that a node needs."},
 {"database fails integrity check", Topic::database,
  "Plain SQLite's PRAGMA integrity_check accepts the database that the cluster has committed."},
+{"database given up unsafely", Topic::storage,
+ "A node overwrites its database only with a snapshot that fits, and only while enough other "
+ "nodes have a copy that is at least as new."},
+{"snapshot shortage misreported", Topic::storage,
+ "A node whose snapshot waits for disk space transfers nothing, and reports a size that suffices."},
