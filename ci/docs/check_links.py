@@ -2,7 +2,8 @@
 """Checks the links between Markdown pages, and the pages that code and messages name.
 
 Every relative link must lead to a file and, if it has an anchor, to a heading. Every page below
-docs/ must be listed in docs/README.md. The exit code is 1 if something is wrong.
+docs/ must be listed in docs/README.md, but an old changelog in CHANGELOG.md. The exit code is 1 if
+something is wrong.
 """
 import re
 import sys
@@ -44,6 +45,8 @@ def problems() -> Iterator[str]:
                 yield f"{file.relative_to(ROOT)}: {reference} names no heading"
     index = ROOT / "docs/README.md"
     listed = {index, *(target for _, target in references(index))}
+    listed |= {target for _, target in references(ROOT / "CHANGELOG.md")
+               if target.parent.name == "changelog"}
     for page in sorted(set((ROOT / "docs").rglob("*.md")) - listed):
         yield f"docs/README.md: {page.relative_to(ROOT)} is not listed"
 

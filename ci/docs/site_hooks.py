@@ -4,6 +4,7 @@ The navigation comes from docs/README.md: each heading is a part, each table row
 link in a row a page. A file outside docs/ that a page links to is published below repository/, so
 that the site needs no other host.
 """
+import json
 import os
 import re
 import textwrap
@@ -82,3 +83,12 @@ def on_page_markdown(markdown: str, page: Any, **_: Any) -> str:
 def on_page_content(html: str, **_: Any) -> str:
     """Removes the backslash that protects a bar in a table, which Python-Markdown keeps in code."""
     return re.sub(r"<td.*</td>", lambda cell: cell[0].replace("\\|", "|"), html)
+
+
+def on_post_build(config: Any) -> None:
+    """Removes the changelogs of earlier releases from the search, because they are out of date."""
+    file = Path(config["site_dir"]) / "search/search_index.json"
+    index = json.loads(file.read_text())
+    index["docs"] = [entry for entry in index["docs"]
+                     if not entry["location"].startswith("changelog/")]
+    file.write_text(json.dumps(index))
