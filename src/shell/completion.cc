@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "base/text/sql_tokens.h"
 #include "shell/commands/commands.h"
 #include "shell/output/rows.h"
 #include "shell/util/text.h"
@@ -84,7 +85,9 @@ Completion complete_command(std::string_view line, const Names& names) {
 
 // Within quotes nothing is known.
 bool is_in_string(std::string_view line) {
-  return std::ranges::count(line, '\'') % 2 == 1;
+  std::string_view last;
+  for (auto token = next_token(line); !token.empty(); token = next_token(line)) last = token;
+  return first_sql_token(last).missing() == "'";
 }
 
 std::string in_case_of(std::string_view keyword, std::string_view typed) {

@@ -6,12 +6,10 @@
 namespace lockstep {
 namespace {
 
-// More text could change the token, which is the start of `text`. That includes "1e" before a sign,
-// and "$a" before a colon.
-bool may_grow(const SqlToken& token, std::string_view text) {
-  if (token.is_unfinished || token.is_blank() || token.text == ";") return false;
-  const std::string_view after = text.substr(token.text.size());
-  return after.empty() || after == "+" || after == "-" || after == ":";
+// More text could change a finished token that only `after` follows. That includes "1e" before a
+// sign, and "$a" before a colon.
+bool may_grow(std::string_view token, std::string_view after) {
+  return token != ";" && (after.empty() || after == "+" || after == "-" || after == ":");
 }
 
 }  // namespace
@@ -108,39 +106,59 @@ bool SqlSplitter::can_end() const {
 }
 
 std::optional<SplitStatement> SqlSplitter::scan(bool is_last) {
-  while (finish_token() && at_ < text_.size()) {
-    const std::size_t begin = at_;
-    const std::string_view text = std::string_view(text_).substr(begin);
-    const SqlToken token = first_sql_token(text);
-    if (!is_last && may_grow(token, text)) break;
-    if (start_ == kNone && !token.is_blank() && token.text != ";") {
-      start_ = begin;
-      start_line_ = line_;
+  if (!finish_token()) return std::nullopt;
+  const std::size_t base = at_;
+  const std::string_view text = std::string_view(text_).substr(base);
+  // `at_` follows only where the line is needed.
+  for (SqlTokens tokens(text);;) {
+    const std::size_t previous_end = base + tokens.end();
+    const std::string_view token = tokens.next();
+    const std::size_t begin = base + tokens.begin();
+    if (token.empty() || semicolon_ != kNone) {
+      move_to(previous_end);
+      if (read_blanks(begin)) return take(semicolon_);
+      if (token.empty()) return std::nullopt;
     }
-    if (token.is_unfinished) {
-      // A last star may begin the end of a comment, unless it is the one that has opened it.
-      closing_ = token.missing();
-      const bool ends_with_star = closing_ == "*/" && text.size() > 2 && text.back() == '*';
-      move_to(text_.size() - (ends_with_star ? 1 : 0));
-    } else if (token.kind == SqlToken::Kind::word || token.kind == SqlToken::Kind::sign) {
-      at_ += token.text.size();
-    } else {
-      move_to(begin + token.text.size());
+    if (text.size() - tokens.end() <= 1) {
+      closing_ = first_sql_token(token).missing();
+      if (!is_last && closing_.empty() && may_grow(token, text.substr(tokens.end()))) {
+        move_to(begin);
+        return std::nullopt;
+      }
     }
-    if (token.is_blank()) {
-      if (semicolon_ != kNone && token.kind == SqlToken::Kind::space && token.text.contains('\n'))
-        return take(semicolon_);
-      continue;
-    }
-    if (end_.is_at(token.text)) {
+    if (end_.is_at(token)) {
+      move_to(begin + 1);
       if (auto statement = take(begin)) return statement;
       continue;
     }
-    semicolon_ = token.text == ";" && end_.is_in_module_arguments() ? begin : kNone;
-    if (token.text == "(") ++open_parentheses_;
-    if (token.text == ")") --open_parentheses_;
+    if (start_ == kNone) {
+      move_to(begin);
+      start_ = begin;
+      start_line_ = line_;
+    }
+    semicolon_ = end_.is_in_module_arguments() && token == ";" ? begin : kNone;
+    if (token.front() == '(') ++open_parentheses_;
+    if (token.front() == ')') --open_parentheses_;
   }
-  return std::nullopt;
+}
+
+// Reads the white space and comments before `end`. Returns true at the end of a line whose last
+// token is a semicolon in module arguments.
+bool SqlSplitter::read_blanks(std::size_t end) {
+  while (at_ < end) {
+    const SqlToken blank = first_sql_token(std::string_view(text_).substr(at_));
+    if (blank.is_unfinished) {
+      closing_ = blank.missing();
+      // A last star may begin the end of the comment, unless it is the one that has opened it.
+      const bool has_star = closing_ == "*/" && blank.text.size() > 2 && blank.text.back() == '*';
+      move_to(has_star ? end - 1 : end);
+      return false;
+    }
+    move_to(at_ + blank.text.size());
+    if (semicolon_ != kNone && blank.kind == SqlToken::Kind::space && blank.text.contains('\n'))
+      return true;
+  }
+  return false;
 }
 
 // Reads the rest of a token that an earlier piece has begun. Returns false if it goes on. A doubled
@@ -159,7 +177,10 @@ bool SqlSplitter::finish_token() {
 }
 
 void SqlSplitter::move_to(std::size_t offset) {
-  for (; at_ < offset; ++at_) line_ += text_[at_] == '\n' ? 1 : 0;
+  const std::string_view passed = std::string_view(text_).substr(at_, offset - at_);
+  for (auto at = passed.find('\n'); at != std::string_view::npos; at = passed.find('\n', at + 1))
+    ++line_;
+  at_ = offset;
 }
 
 std::optional<SplitStatement> SqlSplitter::take(std::size_t end) {

@@ -91,6 +91,7 @@ class SqlSplitter {
   static constexpr std::size_t kNone = static_cast<std::size_t>(-1);
 
   std::optional<SplitStatement> scan(bool is_last);
+  bool read_blanks(std::size_t end);
   bool finish_token();
   void move_to(std::size_t offset);
   std::optional<SplitStatement> take(std::size_t end);

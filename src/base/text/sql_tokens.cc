@@ -48,7 +48,7 @@ class TokenReader {
   TokenReader(const char* begin, std::size_t size) : text_(begin, size) {}
 
   // Returns an empty token unless the text begins with white space or a comment.
-  [[nodiscard]] SqlToken blank() const {
+  [[nodiscard, gnu::always_inline]] SqlToken blank() const {
     const char first = text_[0];
     if (!has_byte_class(first, kBlankStartByte)) return {};
     if (has_byte_class(first, kSpaceByte)) return token(Kind::space, skip(1, kSpaceByte));
@@ -190,6 +190,12 @@ class TokenReader {
   return at;
 }
 
+[[gnu::noinline]] std::string_view skip_empty_statements(std::string_view sql) {
+  std::size_t at = skip_sql_blanks(sql, 0);
+  while (at < sql.size() && sql[at] == ';') at = skip_sql_blanks(sql, at + 1);
+  return sql.substr(at);
+}
+
 }  // namespace
 
 std::string_view SqlToken::missing() const {
@@ -226,10 +232,9 @@ std::string_view next_token(std::string_view& sql) {
 }
 
 std::string_view skip_to_statement(std::string_view sql) {
-  std::size_t at = skip_sql_blanks(sql, 0);
-  while (at < sql.size() && sql[at] == ';') at = skip_sql_blanks(sql, at + 1);
-  sql.remove_prefix(at);
-  return sql;
+  // Most statements begin with their first keyword.
+  if (sql.empty() || (sql[0] != ';' && !has_byte_class(sql[0], kBlankStartByte))) return sql;
+  return skip_empty_statements(sql);
 }
 
 bool is_sql_space(char c) {

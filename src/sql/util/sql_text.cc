@@ -47,7 +47,9 @@ std::string first_word(std::string_view sql) {
 }
 
 bool begins_with_word(std::string_view sql, std::string_view word) {
-  return is_keyword(first_sql_token(skip_to_statement(sql)).text, word);
+  sql = skip_to_statement(sql);
+  // The first letter decides in most calls.
+  return !sql.empty() && lower(sql[0]) == word[0] && is_keyword(first_sql_token(sql).text, word);
 }
 
 bool is_row_word(std::string_view word) {
