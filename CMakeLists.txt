@@ -218,7 +218,8 @@ target_link_libraries(lockstep_stream PUBLIC lockstep_client Boost::json Threads
 # The simulator runs that client with injected bugs, and without the files that map a program's paths to clusters.
 set(simulated_stream_sources ${stream_sources})
 list(FILTER simulated_stream_sources EXCLUDE REGEX "/(address_list|[a-z_]*(marker|path|tables)[a-z_]*)\\.cc$")
-add_library(lockstep_stream_sim STATIC EXCLUDE_FROM_ALL ${simulated_stream_sources} src/client/descriptor.cc)
+add_library(lockstep_stream_sim STATIC EXCLUDE_FROM_ALL ${simulated_stream_sources}
+            ${CMAKE_SOURCE_DIR}/src/client/descriptor.cc)
 lockstep_batch_by_folder(lockstep_stream_sim)
 target_link_libraries(lockstep_stream_sim PUBLIC lockstep_base_sim Boost::json)
 # The shell `lockstep`.
