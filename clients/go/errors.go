@@ -66,9 +66,6 @@ const (
 	reasonKeyExpired = "key-expired"
 )
 
-// byOperator is a part of the message for a cancellation. Release 0.4.0 gives no other reason.
-const byOperator = "by an operator"
-
 // inOwnTerms replaces the server's words for Hrana clients with those of database/sql.
 var inOwnTerms = strings.NewReplacer(
 	"one of its batons was used twice", "a response was lost",
@@ -147,24 +144,22 @@ func (e *Error) isFault() bool {
 // isDeliberate reports a rollback for a limit or by an operator, which the driver must not undo by
 // running the statement again.
 func (e *Error) isDeliberate() bool {
-	if e.reason != "" && e.Code == codeAborted {
-		return e.reason != reasonFault
+	return e.Code == codeTimeout || (e.Code == codeAborted && e.isIntended())
+}
+
+// isIntended reports that an operator or a limit has ended the stream or its transaction.
+func (e *Error) isIntended() bool {
+	reason := e.reason
+	if reason == "" {
+		reason = reasonInMessage(e.Message)
 	}
-	for _, reason := range []string{byOperator, "disk is full", "execute timeout", "out of memory"} {
-		if e.Code == codeAborted && strings.Contains(e.Message, reason) {
-			return true
-		}
-	}
-	return e.Code == codeTimeout
+	return reason != "" && reason != reasonFault
 }
 
 // isLoss reports that a stream is gone, and that neither an operator nor a limit has ended it.
 func (e *Error) isLoss() bool {
 	isGone := e.isStreamLost || e.Code == codeExpired || e.Code == codeBatonReused
-	if e.reason != "" {
-		return isGone && e.reason == reasonFault
-	}
-	return isGone && !strings.Contains(e.Message, byOperator) && !strings.Contains(e.Message, "was idle for")
+	return isGone && !e.isIntended()
 }
 
 // keepsBaton reports that the server refused the request before it looked at the stream.

@@ -5,6 +5,7 @@ import { CONFLICTS_BEFORE_LOCKING, CONFLICT_CODES, LockstepError, RETRYABLE_CODE
 import type { Keys } from "./keys.js";
 import { NetworkError } from "./node.js";
 import type { Node } from "./node.js";
+import { reasonInMessage } from "./old_reasons.js";
 import { abandonedResponse, closes, fromJson, parseResponse, toJson } from "./pipeline.js";
 import type { Failure, PipelineBody, PipelineResponse } from "./pipeline.js";
 import type { Plan } from "./plan.js";
@@ -20,8 +21,6 @@ const ATTEMPTS_TO_ABANDON = 2;
 const CONFLICTS_BEFORE_LOCKING_BATCH = 2;
 // The server may have dropped the key, so it has run nothing.
 const KEY_EXPIRED = "key-expired";
-// Release 0.4.0 gives a reason only in the message.
-const DELIBERATE = /by an operator|disk is full|execute timeout|out of memory/;
 const EMPTY_TRANSACTION = JSON.stringify({
   requests: [{ type: "sequence", sql: "BEGIN IMMEDIATE; COMMIT" }, { type: "close" }],
 });
@@ -128,7 +127,8 @@ export class Call {
     const { plan } = this.pipeline;
     if (code === "OUTCOME_UNKNOWN" || (status !== 200 && UNSETTLED_CODES.has(code))) return true;
     // An operator or a limit has stopped the request on purpose.
-    if (reason ? reason !== "fault" : code === "TRANSACTION_ABORTED" && DELIBERATE.test(message)) return false;
+    const cause = reason || (code === "TRANSACTION_ABORTED" ? reasonInMessage(message) : "");
+    if (cause && cause !== "fault") return false;
     // The application has seen nothing of a new stream, so its request can start again after any passing failure.
     return !plan.body.baton && RETRYABLE_CODES.has(code) && !(response && plan.mayHaveCommitted(response));
   }

@@ -11,6 +11,7 @@ from ._cluster import Cluster, ClusterBackoff
 from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
 from ._identity import WrongChoice, WrongCluster
+from ._old_reasons import reason_in_message
 from ._spool import SpoolError, decode_json
 
 Result = dict[str, Any]  # Its "rows" are a list, or a Spool.
@@ -21,8 +22,6 @@ UNSETTLED_CODES = ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY")
 REPLACED = "CLUSTER_REPLACED"
 # This reason says that the server may have dropped the request's key, and so has run nothing.
 _KEY_EXPIRED = "key-expired"
-_OLD_REASONS = {"by an operator": "operator", "was idle for": "idle", "disk is full": "limit",
-                "execute timeout": "limit", "out of memory": "limit"}
 _scan_json = json.JSONDecoder().raw_decode
 _CODES_OF_LOSS = ("STREAM_EXPIRED", "BATON_REUSED")
 _EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
@@ -121,7 +120,7 @@ def _reason(reply: Reply, response: Response) -> str:
     reason = response.header("x-lockstep-reason")
     if reason or reply.code not in TRANSIENT_CODES:
         return reason
-    return next((found for text, found in _OLD_REASONS.items() if text in reply.message), "")
+    return reason_in_message(reply.message)
 
 
 class Call:
@@ -189,7 +188,7 @@ class Call:
             is_silence = error.is_silence
             self.met_silence |= is_silence
             reply = Reply("OUTCOME_UNKNOWN" if error.was_sent else "UNAVAILABLE", str(error))
-            if error.is_tls_refusal and (not error.was_sent or "ALERT" in str(error)):
+            if error.is_tls_refusal and (not error.was_sent or error.is_handshake_alert):
                 self._tls_refusals.add(node)
                 is_final = len(self._tls_refusals) == len(cluster.nodes)
                 reply = Reply("TLS_REFUSED" if is_final else reply.code,

@@ -36,6 +36,13 @@ _CHUNK_SIZE = re.compile(rb"[0-9a-fA-F]{1,15}(?=;|\Z)")
 # The kernel notices a connection that a firewall has dropped while the node itself is healthy.
 _TCP_OPTIONS = {"TCP_NODELAY": 1, "TCP_KEEPIDLE": 10, "TCP_KEEPINTVL": 5, "TCP_KEEPCNT": 4,
                 "TCP_USER_TIMEOUT": 60_000}
+# With TLS 1.3, a server refuses the client's certificate only after the request has been sent, but
+# before it has read it. Any other alert may come after the request has run.
+_HANDSHAKE_ALERTS = (
+    "ALERT_ACCESS_DENIED", "ALERT_BAD_CERTIFICATE", "ALERT_CERTIFICATE_EXPIRED",
+    "ALERT_CERTIFICATE_REQUIRED", "ALERT_CERTIFICATE_REVOKED", "ALERT_CERTIFICATE_UNKNOWN",
+    "ALERT_DECRYPT_ERROR", "ALERT_HANDSHAKE_FAILURE", "ALERT_UNKNOWN_CA",
+    "ALERT_UNSUPPORTED_CERTIFICATE")
 
 
 class NetworkError(Exception):
@@ -48,6 +55,7 @@ class NetworkError(Exception):
         self.is_tls_refusal = isinstance(cause, ssl.SSLError) and not isinstance(
             cause, (ssl.SSLEOFError, ssl.SSLZeroReturnError, ssl.SSLSyscallError)) and (
             "EOF" not in str(cause))
+        self.is_handshake_alert = str(getattr(cause, "reason", "")).endswith(_HANDSHAKE_ALERTS)
         message = f"{node.url}: {cause}"
         # A Raft port accepts the connection, and closes it without a response.
         was_closed = isinstance(cause, (ConnectionError, ssl.SSLError)) and not (

@@ -111,7 +111,8 @@ class ReadCommittedStream(Stream):
                 # The sqlite3 module begins no transaction for a write that cannot be prepared, so
                 # a program that then adds the missing table or column need not commit it.
                 if (begin and self.commits_early_ddl and not savepoints and not self._failure
-                        and len(results) == earlier_results and _MISSING_NAME.match(str(error))):
+                        and len(results) == earlier_results and error.code == "SQLITE_ERROR"
+                        and _MISSING_NAME.match(str(error))):
                     self.rollback()
                     self._postpone(begin, ())
                 raise

@@ -1,12 +1,15 @@
 """The exceptions suit handlers that were written for sqlite3. These tests need no server."""
 import pickle
 import sqlite3
+import ssl
 import subprocess
 import sys
 import unittest
+from types import SimpleNamespace
 
 import lockstep
 from lockstep._errors import server_error
+from lockstep._http import NetworkError
 
 NAMES = ("Warning Error InterfaceError DatabaseError DataError OperationalError IntegrityError "
          "InternalError ProgrammingError NotSupportedError").split()
@@ -35,6 +38,15 @@ class Errors(unittest.TestCase):
             "server busy: database is locked (SQLITE_BUSY), b'Blocked', SQLITE_BUSY_SNAPSHOT")
         self.assertNotRegex(repr(error), "(?i)locked|busy")
         self.assertIn("server overloaded: database is held", str(error))
+
+    def test_only_an_alert_of_the_handshake_shows_that_a_sent_request_did_not_run(self):
+        node = SimpleNamespace(url="https://ALERT", has_responded=True)
+        for reason, is_unread in (("TLSV13_ALERT_CERTIFICATE_REQUIRED", True), (None, False),
+                                  ("SSLV3_ALERT_BAD_RECORD_MAC", False),
+                                  ("TLSV1_ALERT_INTERNAL_ERROR", False)):
+            cause = ssl.SSLError(f"[SSL: {reason}]")
+            cause.reason = reason
+            self.assertEqual(NetworkError(node, cause, True).is_handshake_alert, is_unread, reason)
 
     def test_message_tells_the_constraint_with_an_older_server(self):
         for message, code in ("CHECK constraint failed: n > 0", 275), ("raised", 19):

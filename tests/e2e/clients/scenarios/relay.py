@@ -9,8 +9,12 @@ from dataclasses import dataclass, field
 
 from harness import TIMEOUT
 
-FAULTS = ("lose request", "delay request", "lose response", "hold response", "bad gateway", "pass")
+FAULTS = ("lose request", "delay request", "lose response", "hold response", "bad gateway",
+          "unavailable", "pass")
 BAD_GATEWAY = b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 6\r\nConnection: close\r\n\r\n<html>"
+# A node's status 503 usually means that nothing ran, but a proxy's does not.
+UNAVAILABLE = (b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 16\r\nConnection: close\r\n"
+               b"\r\nno server is up\n")
 KEY_EXPIRED_BODY = b'{"code":"OUTCOME_UNKNOWN","message":"the key may have been dropped"}'
 KEY_EXPIRED = (b"HTTP/1.1 500 Internal Server Error\r\nX-Lockstep-Reason: key-expired\r\n"
                b"Content-Length: %d\r\n\r\n%b" % (len(KEY_EXPIRED_BODY), KEY_EXPIRED_BODY))
@@ -60,6 +64,7 @@ class Rules:
     keys: set[bytes] = field(default_factory=set)
     dropped_keys: set[bytes] = field(default_factory=set)
     hides_messages: bool = False
+    hides_reasons: bool = False
     lock: threading.Lock = field(default_factory=threading.Lock)
 
     def match(self, request: bytes) -> Rule | None:
@@ -134,6 +139,8 @@ class Relay:
                 if source is node:
                     if self._rules.hides_messages:
                         data = MESSAGE.sub(lambda found: b"x" * len(found[0]), data)
+                    if self._rules.hides_reasons:
+                        data = data.replace(b"\nX-Lockstep-Reason:", b"\nX-Lockstep-Hidden:")
                     client.sendall(data)
                 elif is_whole(request := request + data):
                     if not self._forward(request, client, node):
@@ -164,6 +171,8 @@ class Relay:
         self._rules.act(rule)
         if rule.fault == "bad gateway":
             client.sendall(BAD_GATEWAY)
+        elif rule.fault == "unavailable":
+            client.sendall(UNAVAILABLE)
         elif rule.fault == "hold response":
             client.recv(1)
         return False

@@ -118,8 +118,11 @@ class Runner:
         for relay, node in zip(self._relays, self._nodes.cluster):
             relay.redirect((self._nodes.stranger() if target == "stranger" else node).http)
 
-    def do_hide(self, _: str) -> None:
-        self._rules.hides_messages = True
+    def do_hide(self, what: str) -> None:
+        if what == "reasons":
+            self._rules.hides_reasons = True
+        else:
+            self._rules.hides_messages = True
 
     def do_drop(self, _: str) -> None:
         self._rules.dropped_keys |= self._rules.keys
