@@ -27,7 +27,8 @@ target_compile_options(lockstep_library_sqlite PRIVATE -w -fno-strict-aliasing -
 target_include_directories(lockstep_library_sqlite SYSTEM PUBLIC ${LOCKSTEP_SQLITE_FOLDER})
 
 # The client is compiled again, as position-independent code.
-set(base_sources base64.cc check.cc duration.cc hash.cc host_port.cc text/json_string.cc text/sql_splitter.cc
+set(base_sources base64.cc check.cc duration.cc hash.cc host_port.cc outcome.cc outcome_texts.cc
+                 text/json_string.cc text/sql_splitter.cc
     text/sql_tokens.cc utf8.cc)
 list(TRANSFORM base_sources PREPEND ${CMAKE_SOURCE_DIR}/src/base/)
 add_library(lockstep_library_client STATIC EXCLUDE_FROM_ALL ${base_sources} ${tls_sources} ${client_sources}

@@ -7,6 +7,7 @@
 
 #include "base/base64.h"
 #include "base/check.h"
+#include "client/answer_outcome.h"
 
 namespace lockstep::client {
 namespace {
@@ -22,8 +23,9 @@ bool is_stopped(const Patience& patience) {
   return patience.stop >= 0 && wait_for(patience.stop, POLLIN, {.silence = nanoseconds(1)});
 }
 
-bool says_not_executed(const Answer& answer) {
-  return answer.status == 503 && answer.body.find("may or may not") == std::string::npos;
+bool may_go_elsewhere(const Request& request, Repeat repeat, const Answer& answer) {
+  return answer.status == 503 && (repeat == Repeat::safely || request.method == "GET" ||
+                                  outcome_of(answer).effect == Effect::none);
 }
 
 struct Location {
@@ -82,7 +84,7 @@ Result<Answer> Nodes::ask(const Request& original, const Patience& patience, Rep
     if (others == 0 || repeat == Repeat::here || is_stopped(patience)) return answer;
     if (answer) {
       // An upload cannot be begun anew.
-      if (!says_not_executed(*answer) || request.upload.next) return answer;
+      if (!may_go_elsewhere(request, repeat, *answer) || request.upload.next) return answer;
       move_on(answer->body);
       continue;
     }
@@ -142,6 +144,7 @@ Result<Answer> Nodes::follow(const Request& original, Answer answer, const Patie
 
 void Nodes::move_on(const std::string& why) {
   connection_.reset();
+  if (options_.hosts.size() == 1) return;
   present_ = (present_ + 1) % options_.hosts.size();
   if (options_.moved) options_.moved(present(), why);
 }

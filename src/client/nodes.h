@@ -40,12 +40,15 @@ class Nodes {
   explicit Nodes(NodesOptions options);
 
   // Sends to the present node; if it is not there, to the others in turn, once each. A redirection
-  // is followed. An answer 503 means "certainly not executed" unless its text says otherwise, so
-  // the next node is asked; the last one's answer counts. Errc::refused: no node could be reached;
-  // nothing was sent. Errc::unknown: it was sent, and no answer came: a write may or may not have
-  // taken effect.
+  // is followed. After status 503, a read goes to the next node, and so does a write that has
+  // certainly had no effect (client/answer_outcome.h); the last one's answer counts. Errc::refused:
+  // no node could be reached; nothing was sent. Errc::unknown: it was sent, and no answer came: a
+  // write may or may not have taken effect.
   Result<Answer> ask(const Request& request, const Patience& patience, Repeat repeat,
                      const Receiver& receiver = {});
+
+  // Makes the next node the present one.
+  void move_on(const std::string& why);
 
   [[nodiscard]] const HostPort& present() const { return options_.hosts[present_]; }
   [[nodiscard]] const std::vector<HostPort>& hosts() const { return options_.hosts; }
@@ -57,7 +60,6 @@ class Nodes {
   Result<Answer> follow(const Request& request, Answer answer, const Patience& patience,
                         const Receiver& receiver);
   Result<HttpConnection> connect(const HostPort& address, bool https, const Patience& patience);
-  void move_on(const std::string& why);
 
   NodesOptions options_;
   std::size_t present_ = 0;

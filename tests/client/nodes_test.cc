@@ -75,14 +75,22 @@ TEST(Nodes, a_write_that_may_have_taken_effect_is_not_repeated_and_a_read_is) {
   EXPECT_TRUE(reading.ask({.method = "POST", .body = "[]"}, kPatience, Repeat::safely));
 }
 
-TEST(Nodes, a_503_goes_on_to_the_next_unless_it_says_that_it_may_have_taken_effect) {
+TEST(Nodes, a_write_goes_on_after_a_503_only_if_it_has_certainly_had_no_effect) {
+  const Request write{.method = "POST", .body = "[]"};
   SmallServer other(says(200, "yes"));
   SmallServer lost(says(503, "leader not found"));
   Nodes first = nodes_at({lost.address(), other.address()});
-  EXPECT_EQ(first.ask({}, kPatience, Repeat::never)->status, 200U);
+  EXPECT_EQ(first.ask(write, kPatience, Repeat::never)->status, 200U);
   SmallServer unsure(says(503, "request abandoned; it may or may not take effect"));
   Nodes second = nodes_at({unsure.address(), other.address()});
-  EXPECT_EQ(second.ask({}, kPatience, Repeat::never)->status, 503U);
+  EXPECT_EQ(second.ask(write, kPatience, Repeat::never)->status, 503U);
+  SmallServer proxy(says(503, "<html>"));
+  Nodes third = nodes_at({proxy.address(), other.address()});
+  EXPECT_EQ(third.ask(write, kPatience, Repeat::never)->status, 503U);
+  EXPECT_EQ(third.ask(write, kPatience, Repeat::safely)->status, 200U);
+  SmallServer marked(says(503, "a new text", "X-Lockstep-Outcome: none\r\n"));
+  Nodes fourth = nodes_at({marked.address(), other.address()});
+  EXPECT_EQ(fourth.ask(write, kPatience, Repeat::never)->status, 200U);
   Nodes here = nodes_at({lost.address(), other.address()});
   EXPECT_EQ(here.ask({}, kPatience, Repeat::here)->status, 503U);
 }

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/outcome_texts.h"
 #include "client/waiter.h"
 
 namespace lockstep::client {
@@ -26,11 +27,7 @@ Reply foreign_reply(const Endpoint& endpoint, const Answer& answer) {
 std::string reason_of(const Reply& reply, const Answer& answer) {
   std::string reason = header_of(answer, "x-lockstep-reason");
   if (!reason.empty() || !reply.is_transient()) return reason;
-  if (reply.message.contains("by an operator")) return "operator";
-  if (reply.message.contains("was idle for")) return "idle";
-  for (const char* limit : {"disk is full", "execute timeout", "out of memory"})
-    if (reply.message.contains(limit)) return "limit";
-  return {};
+  return std::string(name_of(reason_of_stream_text(reply.message)));
 }
 
 bool is_tls_refusal(const NetworkError& error) {
@@ -81,6 +78,7 @@ Reply Call::attempt_briefly(const Pipeline& request) {
 }
 
 Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) {
+  met_other_cluster = false;
   const Result<std::size_t> chosen = cluster_.choose(node);
   if (!chosen)
     return noted(cluster_.platform(),
@@ -93,7 +91,9 @@ Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) 
     return {kClusterReplaced, "cluster " + cluster_id + " was replaced by cluster " + current};
   Reply reply = post(request, key, mode);
   if (blames_node(reply) && !reply.has_run) {
-    reply.message += cluster_.describe_strangers();
+    const std::string strangers = cluster_.describe_strangers();
+    met_other_cluster = !strangers.empty();
+    reply.message += strangers;
     node.reset();
   }
   return noted(cluster_.platform(), std::move(reply));

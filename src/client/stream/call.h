@@ -50,8 +50,9 @@ class Call {
   std::optional<std::size_t> node;  // It gets the next attempt. Without one, the cluster chooses.
   std::string cluster_id;           // If it is empty, the first attempt sets it.
   bool met_silence = false;
-  bool is_in_doubt = false;  // The time is up for reads of which an attempt may have run.
-  bool is_unknown = false;   // A commit may or may not take effect.
+  bool met_other_cluster = false;  // The last attempt failed, and an address has another cluster.
+  bool is_in_doubt = false;        // The time is up for reads of which an attempt may have run.
+  bool is_unknown = false;         // A commit may or may not take effect.
 
  private:
   enum class Mode : std::uint8_t { brief, read, without_key, commit };

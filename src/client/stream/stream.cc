@@ -166,6 +166,10 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
     return {};
   }
   Outcome outcome = outcome_of(reply, call);
+  outcome.is_from_sqlite =
+      outcome.kind == Outcome::Kind::error && reply.has_run && reply.code.starts_with("SQLITE_");
+  outcome.met_silence = call.met_silence;
+  outcome.met_other_cluster = call.met_other_cluster;
   if (outcome.kind != Outcome::Kind::error) {
     rollback();
     // A RELEASE may have been that of an inner savepoint, so only COMMIT is known to be the end.
