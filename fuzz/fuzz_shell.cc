@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/sqlite_tables.h"
 #include "client/stream/statement.h"
 #include "shell/commands/commands.h"
 #include "shell/completion.h"
@@ -80,6 +81,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   CHECK(records(text, text.size() + 1) == records(text, step));
   (void)shell::detect_dialect(text, true, {});
   (void)shell::split_arguments(text);
+  (void)lockstep::count_sqlite_tables([text](std::uint64_t offset, std::span<char> bytes) {
+    return offset <= text.size() && text.copy(bytes.data(), bytes.size(), offset) == bytes.size();
+  });
   const shell::Names names = {{"foo", {"id", "na me"}}};
   CHECK(shell::complete(text, names).begin <= text.size());
   // What a terminal is shown has no control characters, and stays the same when it is shown again.

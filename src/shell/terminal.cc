@@ -147,6 +147,12 @@ void run_terminal(Shell& shell) {
     return found;
   };
   Editor editor(interrupts.descriptor(), complete_word, [&] { shell.runner().keep_alive(); });
+  session.confirm = [&](const std::string& question) {
+    (void)::tcflush(STDIN_FILENO, TCIFLUSH);  // The rest of a pasted text is no answer.
+    std::string answer;
+    return editor.read(question, answer) == Editor::Input::line &&
+           (same_word(trimmed(answer), "y") || same_word(trimmed(answer), "yes"));
+  };
   History history(history_path(), history_size());
   for (const std::string& entry : history.entries()) editor.remember(entry);
 
@@ -180,6 +186,7 @@ void run_terminal(Shell& shell) {
     if (!trimmed(entry).empty() && history.add(entry)) editor.remember(entry);
     entry.clear();
   }
+  session.confirm = nullptr;
   shell.runner().finish();
   session.output.write("bye~\n");
 }

@@ -47,6 +47,8 @@ class ResultsReader {
   Status put(std::string_view bytes);
   // Errc::refused: the request failed as a whole, with its error. Errc::invalid as above.
   Status finish();
+  // The failure of put() or finish() is that of `results`.
+  [[nodiscard]] bool was_stopped() const { return !status_; }
 
  private:
   bool take(const JsonReader::Place& place, Json& value);

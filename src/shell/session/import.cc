@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/outcome_texts.h"
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
 #include "shell/session/transaction.h"
@@ -116,7 +117,9 @@ class Import {
   std::string abandon() {
     std::string text = committed_ == 0 ? "; nothing was imported"
                                        : "; " + counted(committed_, "row") + " had been imported";
-    if (is_undecided_) text = committed_ == 0 ? "" : text;
+    if (is_undecided_)
+      text = (committed_ == 0 ? "" : text + " before that batch") + "; check the table " + table_ +
+             " before you import the file again";
     if (staging_.empty()) return text;
     const int stop = std::exchange(session_.stop, -1);
     if (!run({"DROP TABLE IF EXISTS " + staging_}).status)
@@ -167,9 +170,13 @@ class Import {
   }
   // Takes the result of a transaction that writes to the user's table.
   Status settle(const Status& status) {
-    is_undecided_ = !status && (status.error().code == Errc::unknown ||
-                                status.error().text.contains("may or may not"));
+    is_undecided_ = !status && status.error().code == Errc::unknown;
     return status;
+  }
+  // Takes the result of a transaction that writes only to the staging table.
+  static Status staged(const Status& status) {
+    if (status || status.error().code != Errc::unknown) return status;
+    return fail(Errc::refused, "a write to the staging table failed (" + status.error().text + ')');
   }
 
   Status create_staging() {
@@ -177,7 +184,7 @@ class Import {
       return fail(Errc::invalid, "columns named rowid, _rowid_ and oid need --batches");
     signals_.emplace(session_);
     staging_ = "lockstep_import_" + std::to_string(std::random_device()());
-    TRY(run({create(staging_)}).status);
+    TRY(staged(run({create(staging_)}).status));
     // Copying no rows shows a header that does not fit the table before the file is uploaded.
     const Status fits = run({copy(1, 0)}).status;
     if (!fits && fits.error().text.contains("has no column named"))
@@ -203,7 +210,7 @@ class Import {
     const auto outcome = run(statements);
     if (!is_staged && outcome.failed_statement && *outcome.failed_statement >= first)
       return failure_at(sent_ + 1 + *outcome.failed_statement - first, outcome.status.error());
-    TRY(is_staged ? outcome.status : settle(outcome.status));
+    TRY(is_staged ? staged(outcome.status) : settle(outcome.status));
     sent_ += values_.size();
     if (!is_staged) committed_ = sent_;
     values_.clear();
@@ -227,11 +234,12 @@ class Import {
       statements.push_back("DROP TABLE " + staging_);
       first_rows.push_back(0);
       const auto outcome = run(statements);
-      if (!outcome.is_sql_error) return settle(outcome.status);
+      if (outcome.status) return {};
       const Error& error = outcome.status.error();
-      if (exceeds_limit(error.text))
+      if (exceeds_limit(outcome))
         return fail(error.code, error.text + "; if " + counted(sent_, "row") +
                                     " are too many for one transaction, use --batches");
+      if (!outcome.is_sql_error) return settle(outcome.status);
       const std::uint64_t row = first_rows[outcome.failed_statement.value_or(0)];
       if (row == 0) return outcome.status;
       if (suspect != 0) return failure_at(row, error);
@@ -239,10 +247,11 @@ class Import {
     }
   }
 
-  static bool exceeds_limit(const std::string& error) {
-    return !error.contains("constraint") &&
-           (error.contains("out of memory") || error.contains("is full") ||
-            error.contains("timeout"));
+  // rqlite's API gives the error of a statement only as a text.
+  static bool exceeds_limit(const TransactionOutcome& failed) {
+    const Error& error = failed.status.error();
+    if (!failed.is_sql_error) return error.code != Errc::unknown && error.reason == Reason::limit;
+    return outcome_of_text(error.text).value_or(WriteOutcome{}).reason == Reason::limit;
   }
 
   Session& session_;

@@ -11,7 +11,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/sqlite_tables.h"
 #include "base/text/encrypted_file.h"
+#include "base/text/sql_tokens.h"
 #include "base/utf8.h"
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
@@ -19,11 +21,27 @@
 #include "shell/util/kind.h"
 #include "shell/util/side_files.h"
 #include "shell/util/splitter.h"
+#include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {
 
 constexpr std::size_t kUploadChunkBytes = 1U << 18;
+
+// A dump writes a virtual table into sqlite_schema, which it calls by either name.
+bool creates_table(std::string_view sql) {
+  const std::string_view verb = next_token(sql);
+  std::string_view word = next_token(sql);
+  if (is_keyword(verb, "insert")) {
+    const std::string name = bare_name(next_token(sql));
+    return name == "sqlite_schema" || name == "sqlite_master";
+  }
+  if (is_keyword(word, "virtual")) word = next_token(sql);
+  if (!is_keyword(verb, "create") || !is_keyword(word, "table")) return false;
+  do word = next_token(sql);
+  while (is_one_of(word, {"if", "not", "exists"}));
+  return !bare_name(word).starts_with("sqlite_");
+}
 
 // Reads SQL text in chunks, and finds the reasons why loading it would not restore a database.
 class DumpCheck {
@@ -49,6 +67,8 @@ class DumpCheck {
     return {};
   }
 
+  [[nodiscard]] bool has_tables() const { return has_tables_; }
+
  private:
   Status check_lines(std::size_t bytes) {
     for (std::string_view rest(pending_.data(), bytes); !rest.empty(); ++line_) {
@@ -71,6 +91,7 @@ class DumpCheck {
     const Kind kind = kind_of(statement.sql);
     if (kind == Kind::foreign_keys_on || kind == Kind::foreign_keys_off) return;
     has_statements_ = true;
+    has_tables_ = has_tables_ || creates_table(statement.sql);
     if (kind == Kind::begin) begin_line_ = statement.line;
     if (kind != Kind::commit && kind != Kind::rollback) return;
     begin_line_ = 0;
@@ -83,6 +104,7 @@ class DumpCheck {
   std::uint64_t begin_line_ = 0;  // The line of the open transaction's BEGIN, or 0.
   bool rolled_back_ = false;      // The last transaction ended with ROLLBACK.
   bool has_statements_ = false;
+  bool has_tables_ = false;
 };
 
 // The body of the request: the user's file, or a temporary file if the bytes had to be converted.
@@ -93,6 +115,7 @@ struct RestoreBody {
   struct stat opened{};
   std::uint64_t bytes = 0;
   bool is_database = false;
+  bool has_tables = true;
 
   [[nodiscard]] int descriptor() const { return copy ? ::fileno(copy.get()) : input.descriptor(); }
 
@@ -129,7 +152,10 @@ Status scan_body(Session& session, RestoreBody& body, std::string_view chunk) {
     TRY_ASSIGN(chunk, body.input.next());
   }
   if (body.copy && std::fflush(body.copy.get()) != 0) return copy_failure(body.path);
-  return body.is_database ? Status{} : with_path(check.finish());
+  if (body.is_database) return {};
+  TRY(with_path(check.finish()));
+  body.has_tables = check.has_tables();
+  return {};
 }
 
 Result<RestoreBody> prepare_body(Session& session, const std::string& path, bool allows_text) {
@@ -159,7 +185,29 @@ Result<RestoreBody> prepare_body(Session& session, const std::string& path, bool
   } else {
     TRY(scan_body(session, body, head));
   }
+  // The node refuses a file whose schema cannot be read.
+  const auto read = [&body](std::uint64_t offset, std::span<char> bytes) {
+    return std::cmp_equal(
+        ::pread(body.descriptor(), bytes.data(), bytes.size(), static_cast<off_t>(offset)),
+        bytes.size());
+  };
+  if (body.is_database) body.has_tables = count_sqlite_tables(read) != 0U;
   return body;
+}
+
+// With a mistyped name, the commands .backup and .dump of sqlite3 succeed and give a database
+// without tables. A script may empty a database this way on purpose, so only a person is asked.
+Status confirm_replacement(Session& session, const RestoreBody& body) {
+  if (body.has_tables) return {};
+  const auto tables = session.rows_of(
+      "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*'", "weak");
+  if (tables && tables->empty()) return {};
+  session.note("Warning: " + body.path + " has no tables, so restoring it deletes " +
+               (tables ? "the " + counted(tables->size(), "table") : "all tables") +
+               " of the database" + session.place);
+  const bool is_typed = session.confirm && session.place.empty();
+  if (!is_typed || session.confirm("Restore it anyway? [y/N] ")) return {};
+  return fail(Errc::refused, "the restore was cancelled, and nothing was changed");
 }
 
 // Sends the body, followed by `suffix`.
@@ -188,7 +236,8 @@ Result<client::Answer> upload_body(Session& session, const std::string& target,
   auto answer = session.nodes.ask(request, session.long_patience(), client::Repeat::never);
   if (!answer && answer.error().code == Errc::unknown)
     return fail(Errc::unknown, answer.error().text + "; the restore may or may not take effect");
-  if (answer && answer->status != 200) return fail(Errc::refused, session.refusal(*answer, "load"));
+  if (answer && answer->status != 200)
+    return std::unexpected(session.failure_of(*answer, {}, "load"));
   return answer;
 }
 
@@ -212,6 +261,7 @@ Result<std::string> pragma_after(Session& session) {
 
 Status restore_file(Session& session, const std::string& path, bool replace) {
   TRY_ASSIGN(const RestoreBody body, prepare_body(session, path, true));
+  if (replace || body.is_database) TRY(confirm_replacement(session, body));
   const bool replaces_by_text = replace && !body.is_database;
   std::string suffix;
   if (!body.is_database && !replace) {
@@ -220,7 +270,7 @@ Status restore_file(Session& session, const std::string& path, bool replace) {
   TRY_ASSIGN(
       const client::Answer answer,
       upload_body(session, replaces_by_text ? "/db/load?replace" : "/db/load", body, suffix));
-  const Status loaded = first_error_in(answer.body);
+  const Status loaded = session.first_failure_in(answer);
   if (loaded && replaces_by_text) {
     // A node that replaces the database returns no result for the statements.
     TRY_ASSIGN(const Json response, parse_json(answer.body));
@@ -229,6 +279,9 @@ Status restore_file(Session& session, const std::string& path, bool replace) {
                                      " against the existing database");
   }
   if (loaded) return {};
+  if (loaded.error().code == Errc::unknown)
+    return fail(Errc::unknown,
+                "the outcome of restoring " + path + " is unknown: " + loaded.error().text);
   std::string text = "cannot restore " + path + ": " + statement_error(loaded.error().text);
   if (!body.is_database && !replace && text.contains("already exists"))
     text += "; to replace the whole database, use .restore --replace";
@@ -237,6 +290,7 @@ Status restore_file(Session& session, const std::string& path, bool replace) {
 
 Status boot_file(Session& session, const std::string& path) {
   TRY_ASSIGN(const RestoreBody body, prepare_body(session, path, false));
+  TRY(confirm_replacement(session, body));
   TRY(upload_body(session, "/boot", body, {}));
   return {};
 }

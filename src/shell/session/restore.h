@@ -11,7 +11,9 @@ namespace lockstep::shell {
 class Session;
 
 // A SQLite file replaces the database. SQL text does so with `replace`, and is otherwise run
-// against the existing database. Both may be gzipped.
+// against the existing database. Both may be gzipped. If a source without tables would replace
+// tables, this warns, and asks first if a person has typed the command. Errc::unknown: the restore
+// may or may not take effect.
 Status restore_file(Session& session, const std::string& path, bool replace);
 // Sends a SQLite file to /boot.
 Status boot_file(Session& session, const std::string& path);

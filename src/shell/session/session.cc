@@ -7,11 +7,14 @@
 #include <utility>
 
 #include "base/utf8.h"
+#include "client/answer_outcome.h"
 #include "shell/util/input_file.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {
+
+constexpr char kMayTakeEffect[] = "; it may or may not take effect";
 
 // Rows of one statement, kept.
 class Kept final : public Results {
@@ -147,23 +150,75 @@ Status Session::send(const Batch& batch, Results& results) {
   if (!is_valid_utf8(request.body))
     return fail(Errc::invalid, std::string("an argument ") + kNotUtf8);
   ResultsReader reader(results, settings.blob_array);
-  const client::Receiver receiver = [&](const client::Answer&, std::string_view piece) {
-    return reader.put(piece);
+  const bool may_write = batch.repeat == client::Repeat::never;
+  // A response that cannot be read says nothing about the write.
+  const auto checked = [&](Status read) {
+    if (!read && may_write && !reader.was_stopped())
+      read = fail(Errc::unknown, read.error().text + kMayTakeEffect);
+    return read;
   };
-  auto answer = nodes.ask(request, statement_patience(), batch.repeat, receiver);
+  Status read;
+  const client::Receiver receiver = [&](const client::Answer&, std::string_view piece) {
+    return read = checked(reader.put(piece));
+  };
+  const auto attempt = [&]() -> Result<client::Answer> {
+    if (batch.is_keyed) return send_keyed(*this, request);
+    auto answer = nodes.ask(request, statement_patience(), batch.repeat, receiver);
+    if (answer || !read) return answer;
+    return std::unexpected(without_response(std::move(answer).error(), may_write));
+  };
+  auto answer = attempt();
   if (answer && answer->status == kUnauthorized && !batch.narrower_path.empty()) {
     request.target = batch.narrower_path;
-    answer = nodes.ask(request, statement_patience(), batch.repeat, receiver);
+    answer = attempt();
   }
-  if (answer && answer->status != 200)
-    return fail(Errc::refused, refusal(*answer, permission_for(request.target)));
-  if (answer) return reader.finish();
-  Error error = answer.error();
-  if (error.code == Errc::unknown) {
-    error.text = "no response from " + to_string(nodes.present()) + ": " + error.text;
-    if (batch.repeat == client::Repeat::never) error.text += "; it may or may not take effect";
-  }
-  return std::unexpected(std::move(error));
+  TRY(answer);
+  const std::string_view permission = permission_for(request.target);
+  if (answer->status != 200 && may_write)
+    return std::unexpected(failure_of(*answer, {}, permission));
+  if (answer->status != 200)
+    return std::unexpected(Error{.code = Errc::refused,
+                                 .text = refusal(*answer, permission),
+                                 .reason = client::outcome_of(*answer).reason});
+  if (batch.is_keyed) TRY(receiver(*answer, answer->body));
+  const Status end = reader.finish();
+  if (end || !may_write || reader.was_stopped()) return end;
+  if (end.error().code != Errc::refused) return checked(end);
+  return std::unexpected(failure_of(*answer, end.error().text));
+}
+
+Error Session::failure_of(const client::Answer& answer, std::string_view top_level_error,
+                          std::string_view permission) const {
+  const WriteOutcome outcome = client::outcome_of(answer, top_level_error);
+  Error error{
+      .code = Errc::refused,
+      .text = answer.status == 200 ? std::string(top_level_error) : refusal(answer, permission),
+      .reason = outcome.reason};
+  if (outcome.effect == Effect::executed && outcome.reason != Reason::left_open)
+    error.code = Errc::exists;
+  if (outcome.effect != Effect::unknown) return error;
+  error.code = Errc::unknown;
+  if (!error.text.ends_with(kMayTakeEffect) && outcome.reason != Reason::key_expired)
+    error.text += kMayTakeEffect;
+  return error;
+}
+
+Status Session::first_failure_in(const client::Answer& answer) const {
+  FirstError errors;
+  ResultsReader reader(errors);
+  Status read = reader.put(answer.body);
+  if (read) read = reader.finish();
+  if (read || errors.failed) return read;
+  if (read.error().code != Errc::refused)
+    return fail(Errc::unknown, read.error().text + kMayTakeEffect);
+  return std::unexpected(failure_of(answer, read.error().text));
+}
+
+Error Session::without_response(Error error, bool may_write) const {
+  if (error.code != Errc::unknown) return error;
+  error.text = "no response from " + to_string(nodes.present()) + ": " + error.text;
+  if (may_write) error.text += kMayTakeEffect;
+  return error;
 }
 
 Result<std::vector<Json>> Session::rows_of(const std::string& sql, const std::string& level) {

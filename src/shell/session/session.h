@@ -3,16 +3,19 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/outcome.h"
 #include "client/nodes.h"
 #include "client/stream/statement.h"
 #include "shell/output/output.h"
 #include "shell/output/results.h"
 #include "shell/output/rows.h"
+#include "shell/session/keyed_request.h"
 #include "shell/util/json.h"
 
 namespace lockstep::shell {
@@ -61,6 +64,10 @@ class Session {
   std::string place;
 
   std::optional<StreamSupport> streams;  // It has no value until a node has been asked.
+  std::optional<KeySupport> keys;        // Likewise.
+  // Asks the person at the terminal a question, and returns whether the answer was yes. It is empty
+  // if no person types.
+  std::function<bool(const std::string& question)> confirm;
   bool has_lost_objects = false;  // The rest of the input may rely on them, and must not run.
   client::Pragmas pragmas;        // Those that the user has set.
   // As PRAGMA foreign_keys was given last, if it was.
@@ -81,6 +88,17 @@ class Session {
   // Describes a response whose status is not 200. `permission` is what the request needs, if known.
   [[nodiscard]] std::string refusal(const client::Answer& answer,
                                     std::string_view permission = {}) const;
+  // The error of a write whose response has a status other than 200, or `top_level_error`. Its code
+  // is Errc::unknown if the write may or may not take effect, Errc::exists if it was executed and
+  // only its results are missing, and otherwise Errc::refused. That includes Reason::left_open,
+  // after which the statements before the BEGIN are committed.
+  [[nodiscard]] Error failure_of(const client::Answer& answer, std::string_view top_level_error,
+                                 std::string_view permission = {}) const;
+  // The first error in a complete response to a write, with status 200. That of the whole request
+  // is as from failure_of().
+  [[nodiscard]] Status first_failure_in(const client::Answer& answer) const;
+  // Completes an error of Nodes::ask().
+  [[nodiscard]] Error without_response(Error error, bool may_write) const;
   // Another node, whoever is the present one.
   [[nodiscard]] Result<client::Answer> ask_node(const HostPort& node, bool https,
                                                 const client::Request& request) const;
@@ -92,8 +110,9 @@ class Session {
     std::vector<std::string> statements;
     client::Repeat repeat = client::Repeat::never;
     std::string narrower_path{};  // It needs fewer permissions, and is tried after a 401.
+    bool is_keyed = false;        // See send_keyed(). `results` sees only the last response.
   };
-  // Errc::refused: the request as a whole failed, with what the node says.
+  // A request that fails as a whole has the codes and the reason of failure_of().
   Status send(const Batch& batch, Results& results);
   // Rows of one read, by default at the level of the settings. Errc::invalid: its error.
   Result<std::vector<Json>> rows_of(const std::string& sql, const std::string& level = {});

@@ -10,7 +10,7 @@ namespace {
 
 TransactionOutcome send_writes(Session& session, const std::string& path,
                                const std::vector<std::string>& statements) {
-  Session::Batch batch{.path = path, .statements = {}};
+  Session::Batch batch{.path = path, .statements = {}, .is_keyed = true};
   for (const std::string& each : session.repeated_pragmas(false))
     batch.statements.push_back(json_string(each));
   const std::size_t first = batch.statements.size();
@@ -19,10 +19,11 @@ TransactionOutcome send_writes(Session& session, const std::string& path,
   TransactionOutcome outcome;
   outcome.status = session.send(batch, results);
   if (outcome.status) return outcome;
-  std::string& text = outcome.status.error().text;
-  const std::string cause = statement_error(text);
-  outcome.is_sql_error = results.failed || cause != text;
-  text = cause;
+  Error& error = outcome.status.error();
+  outcome.is_sql_error = results.failed || error.reason == Reason::left_open;
+  error.text = statement_error(error.text);
+  // Without its results, a transaction that was executed may also have failed.
+  if (error.code == Errc::exists) error.code = Errc::unknown;
   if (results.failed && results.succeeded >= first && results.succeeded < batch.statements.size())
     outcome.failed_statement = results.succeeded - first;
   return outcome;

@@ -1,4 +1,5 @@
-// Runs several writes as one transaction in one request, and reports which of them failed.
+// Runs several writes as one transaction in one request, and reports which of them failed. The
+// request has an idempotency key, so it commits once through a failover.
 #pragma once
 
 #include <cstddef>

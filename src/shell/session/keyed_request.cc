@@ -1,0 +1,169 @@
+#include "shell/session/keyed_request.h"
+
+#include <cstdint>
+#include <utility>
+
+#include "base/hash.h"
+#include "base/outcome_texts.h"
+#include "client/answer_outcome.h"
+#include "client/platform.h"
+#include "client/stream/backoff.h"
+#include "client/stream/cluster.h"
+#include "client/stream/pipeline.h"
+#include "shell/session/session.h"
+
+namespace lockstep::shell {
+namespace {
+
+constexpr Duration kKeyedRetryTime = seconds(30);
+constexpr Duration kKeySupportAgeMax = seconds(60);
+constexpr unsigned kKeyTaken = 422;
+// A response with a top-level error has no results, so a longer one is not parsed for it.
+constexpr std::size_t kFailedResponseBytesMax = 64U << 10U;
+
+// Only Lockstep responds to an empty Hrana pipeline in that protocol, even if it refuses the user.
+Status ask_about_keys(Session& session) {
+  const auto now = std::chrono::steady_clock::now();
+  std::optional<KeySupport>& support = session.keys;
+  if (support && now - support->asked < kKeySupportAgeMax) return {};
+  if (session.streams == StreamSupport::none) {
+    support = KeySupport{.has_keys = false, .index = {}, .asked = now};
+    return {};
+  }
+  client::Request request =
+      client::pipeline_request(client::Pipeline(std::nullopt, {}, true).body, "");
+  request.headers.emplace_back("X-Lockstep-Options", "index");
+  const auto answer = session.nodes.ask(request, session.patience(), client::Repeat::safely);
+  if (!answer) return fail(Errc::refused, answer.error().text);
+  client::ReplyReader reader(0);
+  const std::string* const index = answer->header("x-lockstep-index");
+  support = KeySupport{.has_keys = reader.put(answer->body) && reader.finish(),
+                       .index = index != nullptr ? *index : "",
+                       .asked = now};
+  return {};
+}
+
+Result<client::Answer> ask_once(Session& session, client::Request request, const std::string& key) {
+  if (!key.empty()) request.headers.emplace_back("Idempotency-Key", key);
+  std::string body;
+  const client::Receiver keep = [&body](const client::Answer&, std::string_view piece) -> Status {
+    body += piece;
+    return {};
+  };
+  auto answer =
+      session.nodes.ask(request, session.statement_patience(), client::Repeat::never, keep);
+  if (!answer) return std::unexpected(session.without_response(std::move(answer).error(), true));
+  if (answer->status == 200) answer->body = std::move(body);
+  return answer;
+}
+
+// Returns nullopt if the response has results.
+std::optional<std::string> request_error_in(const client::Answer& answer) {
+  if (answer.status != 200) return "";
+  if (answer.body.size() > kFailedResponseBytesMax) return std::nullopt;
+  const Result<Json> body = parse_json(answer.body);
+  if (!body || body->text_of("error").empty()) return std::nullopt;
+  return std::string(body->text_of("error"));
+}
+
+class KeyedRequest {
+ public:
+  KeyedRequest(Session& session, const client::Request& request)
+      : session_(session), request_(request) {}
+
+  Result<client::Answer> run() {
+    const Settings& settings = session_.settings;
+    const bool is_limited = settings.has_timeout && settings.timeout > Duration{};
+    client::Backoff backoff(is_limited ? settings.timeout : kKeyedRetryTime);
+    while (true) {
+      if (key_.empty()) {
+        TRY(ask_about_keys(session_));
+        if (!session_.keys->has_keys) return ask_once(session_, request_, "");
+        key_ = new_key(session_.keys->index);
+      }
+      Result<client::Answer> last = ask_once(session_, request_, key_);
+      const Next next = last ? judge(*last) : judge(last.error());
+      if (next == Next::done) return last;
+      if (next == Next::without_key) return ask_once(session_, request_, "");
+      if (next == Next::again && backoff.wait(session_.stop)) continue;
+      // The next request of a script then fails at once if no node can be reached.
+      session_.keys.reset();
+      if (doubt_) return std::unexpected(*std::move(doubt_));
+      if (key_.empty())
+        return fail(Errc::refused,
+                    "the cluster drops idempotency keys too fast; nothing was changed");
+      return last;
+    }
+  }
+
+ private:
+  enum class Next : std::uint8_t { done, again, without_key, give_up };
+
+  static std::string new_key(const std::string& index) {
+    const auto bits = client::system_platform().random_bits();
+    const std::string key = hex_of(bits[0]) + hex_of(bits[1]);
+    return index.empty() ? key : "lockstep-after." + index + '.' + key;
+  }
+
+  Next judge(const Error& error) {
+    if (error.code == Errc::unknown) return doubt(error);
+    return error.code == Errc::refused ? Next::again : Next::give_up;
+  }
+
+  Next judge(const client::Answer& answer) {
+    const std::optional<std::string> error = request_error_in(answer);
+    if (!error)
+      return doubt_ && !first_error_in(answer.body) ? confirm_failure(answer) : Next::done;
+    const WriteOutcome outcome = client::outcome_of(answer, *error);
+    if (outcome.effect == Effect::executed) return Next::done;
+    if (outcome.reason == Reason::key_expired) {
+      if (doubt_) return Next::give_up;
+      // The key's index was only too old.
+      key_.clear();
+      session_.keys.reset();
+      return Next::again;
+    }
+    if (outcome.effect == Effect::unknown) return doubt(session_.failure_of(answer, *error));
+    if (answer.status == 503 && outcome.reason != Reason::limit) return Next::again;
+    if (doubt_) return confirm_failure(answer);
+    return lacks_room_for_key(*error) ? Next::without_key : Next::done;
+  }
+
+  Next doubt(Error error) {
+    doubt_ = std::move(error);
+    if (!session_.is_interrupted())
+      session_.nodes.move_on("the outcome of a write is not known yet");
+    return Next::again;
+  }
+
+  // The cluster does not store every failure with its key, so an earlier attempt could still
+  // commit. Once another request has used the key up, none can.
+  Next confirm_failure(const client::Answer& failure) {
+    // An operator or a limit can stop a request before its key is looked up.
+    const Reason reason =
+        client::outcome_of(failure, request_error_in(failure).value_or("")).reason;
+    if (is_key_stored_)
+      return failure.status == 200 && reason == Reason::none ? Next::done : Next::again;
+    client::Request other = request_;
+    other.body = R"(["SELECT 'this request only uses up its key'"])";
+    const Result<client::Answer> used = ask_once(session_, std::move(other), key_);
+    if (used && !request_error_in(*used) && first_error_in(used->body)) return Next::done;
+    // The next attempt gets the response that is stored with the key.
+    is_key_stored_ = used && used->status == kKeyTaken;
+    return Next::again;
+  }
+
+  Session& session_;
+  const client::Request& request_;
+  std::string key_;
+  std::optional<Error> doubt_;  // An attempt may have taken effect, or may still do so.
+  bool is_key_stored_ = false;
+};
+
+}  // namespace
+
+Result<client::Answer> send_keyed(Session& session, const client::Request& request) {
+  return KeyedRequest(session, request).run();
+}
+
+}  // namespace lockstep::shell

@@ -1,0 +1,28 @@
+// Sends a write to rqlite's endpoints with an Idempotency-Key, and repeats it through lost replies
+// and changes of leader until its outcome is known. A server that is not known to honour keys gets
+// the write once. Calls block.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "base/result.h"
+#include "client/http.h"
+
+namespace lockstep::shell {
+
+class Session;
+
+// What a node has last said about keys.
+struct KeySupport {
+  bool has_keys = false;
+  std::string index;  // A committed log index, with which a key is dated. It may be empty.
+  std::chrono::steady_clock::time_point asked;
+};
+
+// Returns the complete response that holds for all attempts, which may be a failure. Errc::unknown:
+// the write may or may not take effect. After any other error it never does.
+Result<client::Answer> send_keyed(Session& session, const client::Request& request);
+
+}  // namespace lockstep::shell
