@@ -21,6 +21,13 @@ TEST(Nesting, the_reason_has_the_depth_and_the_limit) {
   EXPECT_TRUE(deep.reason.ends_with("a depth of 10001, and the limit is 10000")) << deep.reason;
 }
 
+// A replica must refuse the same statements as one of an earlier release.
+TEST(Nesting, the_sign_of_an_exponent_counts_as_an_operator) {
+  const std::string chain = collate_chain(9'998);
+  EXPECT_TRUE(is_admitted("SELECT 1e5 + " + chain));
+  EXPECT_FALSE(is_admitted("SELECT 1e+5 + " + chain));
+}
+
 TEST(Nesting, length_is_not_depth) {
   constexpr int kMany = 30'000;
   for (const std::string& sql : {
