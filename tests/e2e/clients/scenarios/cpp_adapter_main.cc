@@ -13,9 +13,9 @@
 
 #include "base/check.h"
 #include "base/duration.h"
+#include "base/text/sql_splitter.h"
 #include "client/stream/stream.h"
 #include "client/url.h"
-#include "shell/util/splitter.h"
 
 namespace lockstep::client {
 namespace {
@@ -136,7 +136,7 @@ class Adapter {
   }
 
   Outcome script(const std::string& text) {
-    shell::Splitter splitter;
+    SqlSplitter splitter;
     splitter.add(text + "\n;\n");
     std::vector<Statement> statements;
     while (const auto next = splitter.next()) statements.emplace_back(next->sql);
