@@ -258,7 +258,7 @@ if(LOCKSTEP_TESTS)
   target_link_libraries(lockstep-hostile-peer PRIVATE lockstep_host)
   # Lets the clients' table of scenarios use client::Stream.
   add_executable(lockstep-stream-adapter tests/e2e/clients/scenarios/cpp_adapter_main.cc)
-  target_link_libraries(lockstep-stream-adapter PRIVATE lockstep_shell)
+  target_link_libraries(lockstep-stream-adapter PRIVATE lockstep_stream)
   include(ci/lib/coverage.cmake)
   enable_testing()
   add_subdirectory(tests)
