@@ -155,7 +155,8 @@ TEST_F(ClusterTest, settings) {
       node::ClusterSettings{.version = 2, .foreign_keys = true, .concurrent_transactions = true};
   script_.status.versions = {1, 3};
   EXPECT_EQ(send("GET", "/settings").body,
-            R"({"agrees":true,"cluster_version":2,"concurrent_transactions":true,"differs":"",)"
+            R"({"agrees":true,"check_vectors":false,"cluster_version":2,)"
+            R"("concurrent_transactions":true,"differs":"",)"
             R"("fingerprint":"0000000000000000","foreign_keys":true,"max_cluster_version":3,)"
             R"("min_cluster_version":1,"preferred_leaders":[],"stream_foreign_keys":false})");
   script_.status.settings.reset();

@@ -55,6 +55,8 @@ Result<SettingsChange> parse_settings(std::string_view body) {
       return SettingsChange{.switches = {.concurrent_transactions = value.get_bool()}};
     if (key == "stream_foreign_keys" && value.is_bool())
       return SettingsChange{.switches = {.stream_foreign_keys = value.get_bool()}};
+    if (key == "check_vectors" && value.is_bool())
+      return SettingsChange{.switches = {.check_vectors = value.get_bool()}};
     if (key == "preferred_leaders") return parse_preferred_leaders(value);
     const std::int64_t number = value.is_int64() ? value.get_int64() : 0;
     if (key == "cluster_version" && number >= wire::kFirstVersion &&
@@ -64,7 +66,8 @@ Result<SettingsChange> parse_settings(std::string_view body) {
   return fail(Errc::invalid, R"(the body must be {"foreign_keys": true} or {"foreign_keys": false})"
                              R"(, the same for "concurrent_transactions" or "stream_foreign_keys")"
                              R"(, {"preferred_leaders": [ID, ...]})"
-                             R"(, or {"cluster_version": N} with a positive integer N)");
+                             R"(, or {"cluster_version": N} with a positive integer N)"
+                             R"(, or {"check_vectors": true} or {"check_vectors": false})");
 }
 
 void serve_settings(Context& context, ExchangePtr exchange) {

@@ -293,6 +293,7 @@ std::string settings_json(const node::NodeStatus& status) {
     settings.boolean("foreign_keys", status.settings->foreign_keys)
         .boolean("concurrent_transactions", status.settings->concurrent_transactions)
         .boolean("stream_foreign_keys", status.settings->stream_foreign_keys)
+        .boolean("check_vectors", status.settings->check_vectors)
         .raw("preferred_leaders", ids_json(status.settings->preferred_leaders))
         .number("cluster_version", status.settings->version)
         .text("fingerprint", "0000000000000000");

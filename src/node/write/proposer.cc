@@ -137,7 +137,7 @@ void Proposer::advance_stamp() {
 wire::Stamp Proposer::next_stamp() {
   advance_stamp();
   return {last_stamp_, seeds_.next(), consensus_.stream_foreign_keys(), held_room_,
-          checks_vectors(consensus_)};
+          checks_vectors(consensus_) && !LOCKSTEP_BUG(vector_check_skips_streams)};
 }
 
 void Proposer::order_read(AnswerFn done) {

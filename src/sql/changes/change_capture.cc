@@ -55,14 +55,14 @@ ChangeCapture::ChangeCapture(Connection& connection, const CaptureOptions& optio
       shadow_tables_(connection) {}
 
 ChangeCapture::~ChangeCapture() {
-  sqlite3_preupdate_hook(connection_.handle(), nullptr, nullptr);
+  connection_.replace_row_hook({});
   sqlite3_commit_hook(connection_.handle(), nullptr, nullptr);
 }
 
 Status ChangeCapture::install() {
   if (add_savepoint_table(connection_.handle(), buffer_) != SQLITE_OK)
     return std::unexpected(connection_.failure());
-  sqlite3_preupdate_hook(connection_.handle(), &on_row, this);
+  connection_.replace_row_hook({&on_row, this});
   sqlite3_commit_hook(connection_.handle(), &on_commit, this);
   return {};
 }

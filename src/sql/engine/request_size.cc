@@ -105,7 +105,7 @@ Status RequestSize::before_statement(const Statement& statement) {
   if (!is_measuring_) return {};
   is_insert_ = statement.word() == "insert";
   reported_changes_ = sqlite3_total_changes64(connection_->handle());
-  sqlite3_preupdate_hook(connection_->handle(), &on_row, this);
+  connection_->replace_row_hook({&on_row, this});
   return {};
 }
 
@@ -113,7 +113,8 @@ Status RequestSize::before_statement(const Statement& statement) {
 Status RequestSize::after_statement() {
   if (is_measuring_) {
     sqlite3* const db = connection_->handle();
-    sqlite3_preupdate_hook(db, capture_ == nullptr ? nullptr : &ChangeCapture::on_row, capture_);
+    connection_->replace_row_hook(
+        {capture_ == nullptr ? nullptr : &ChangeCapture::on_row, capture_});
     if (!is_insert_)
       unreported_rows_ +=
           std::max<std::int64_t>(0, sqlite3_total_changes64(db) - reported_changes_);

@@ -55,10 +55,7 @@ Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room
   TRY(prepare_for(settings, false, room, state.pragmas));
   runner_->take_changed_schema();  // leave_stream() asks only about the stream's own changes.
   concurrent_.reset();
-  if (work.is_concurrent)
-    concurrent_.emplace(
-        RowChanges(*connection_, capture_ ? RowChanges::Hook{&ChangeCapture::on_row, &*capture_}
-                                          : RowChanges::Hook{}));
+  if (work.is_concurrent) concurrent_.emplace(RowChanges(*connection_));
   if (!LOCKSTEP_BUG(stream_counters_shared))
     set_counters(connection_->handle(), {.last_insert_id = state.counters.last_insert_id,
                                          .rows_affected = state.counters.rows_affected});

@@ -268,6 +268,11 @@ void Connection::enter(const wire::Command& command, std::int64_t earlier_change
   refused_before_ = refused_allocations();
 }
 
+RowHook Connection::replace_row_hook(RowHook hook) {
+  sqlite3_preupdate_hook(db_, hook.call, hook.context);
+  return std::exchange(row_hook_, hook);
+}
+
 Status Connection::run(HostSql which) {
   TRY_ASSIGN(const std::optional<std::string> error, try_run(which));
   return error ? Status(fail(code_of_sql_error(), "SQLite: " + *error)) : Status();

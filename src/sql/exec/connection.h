@@ -42,6 +42,13 @@ enum class HostSql : unsigned char {
   count_,
 };
 
+// A pre-update hook. `call` may be null.
+struct RowHook {
+  void (*call)(void*, sqlite3*, int, const char*, const char*, sqlite3_int64,
+               sqlite3_int64) = nullptr;
+  void* context = nullptr;
+};
+
 // Once per process, any number of times: initialises SQLite; local time becomes UTC for good.
 void initialise_sqlite();
 // Seeds SQLite's own generator, which is one per process: journal checksums, and row ids once the
@@ -89,6 +96,11 @@ class Connection {
   // on from `earlier_changes`.
   void enter(const wire::Command& command, std::int64_t earlier_changes = 0);
   [[nodiscard]] std::int64_t total_changes() const { return functions_.total_changes(db_); }
+  // Takes rows that were undone out of total_changes().
+  void discount_changes(std::int64_t rows) { functions_.discount_changes(rows); }
+  // Sets SQLite's only pre-update hook, and returns the previous one. The new hook should pass
+  // every row on to that one.
+  RowHook replace_row_hook(RowHook hook);
   // From here on, until the next call, the statements of a request have budgets together. They are
   // limited by time (tell_time() of Executor and Reader), and by steps only so far as to end where
   // nobody tells it: so many take longer than `timeout` on any machine. A watched interruption ends
@@ -165,6 +177,7 @@ class Connection {
   Meter meter_;
   ConnectionSettings settings_{*this};
   SchemaPin schema_pin_{*this};
+  RowHook row_hook_;
   std::string schema_version_;        // What a reader's extensions saw, if they use the database.
   std::uint64_t refused_before_ = 0;  // refused_allocations() at enter()
   sqlite3_stmt* host_statements_[static_cast<unsigned>(HostSql::count_)] = {};

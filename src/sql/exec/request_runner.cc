@@ -67,6 +67,7 @@ RequestRunner::~RequestRunner() {}
 void RequestRunner::forget_schema() {
   cache_.clear();
   schema_facts_.reset();
+  vector_guard_.forget_schema();
   changed_schema_ = true;
   if (connection_.in_transaction()) has_uncommitted_schema_ = true;
   if (observer_ != nullptr) observer_->forget_schema();
@@ -282,22 +283,31 @@ Result<StatementResult> RequestRunner::run_statement(const wire::Command& comman
                                            connection_.authorizer().pragma() == "journal_mode");
   const bool is_read = statement.is_read_only();
   if (connection_.budget().is_late()) return error_result(timeout_error(is_read), wants_rows);
-  // The client's own transaction goes on after a result that is too large.
-  const bool has_savepoint =
-      wants_rows && !is_read && !is_shared_ && !command.transaction && connection_.in_transaction();
+  TRY_ASSIGN(const bool checks_vectors, vector_guard_.applies_to(command, statement));
+  // The client's own transaction goes on after a result that is too large, or a wrong vector.
+  const bool has_savepoint = (wants_rows || checks_vectors) && !is_read && !is_shared_ &&
+                             !command.transaction && connection_.in_transaction();
   if (has_savepoint) {
     TRY_ASSIGN(std::optional<std::string> refusal, connection_.try_run(HostSql::save_statement));
     if (refusal) return error_result(std::move(*refusal), wants_rows);
   }
+  if (checks_vectors) TRY(vector_guard_.begin());
   if (observer_ != nullptr) TRY(observer_->before_statement(statement));
   std::optional<Rows> rows;
   if (wants_rows) rows.emplace();
   std::string error;
-  const int code = step(statement, rows, error);
+  if (checks_vectors) vector_guard_.watch();
+  int code = step(statement, rows, error);
+  if (checks_vectors) vector_guard_.unwatch();
   if (code == SQLITE_ROW && !error.empty() && !is_read && !statement.is_explain())
     TRY(undo(statement, has_savepoint));
   statement.release();
   if (connection_.is_fatal(code)) return std::unexpected(connection_.failure());
+  if (checks_vectors) {
+    TRY_ASSIGN(auto ending, vector_guard_.end({code, std::move(error)}, has_savepoint));
+    code = ending.code;
+    error = std::move(ending.error);
+  }
   if (has_savepoint && connection_.in_transaction()) {
     TRY_ASSIGN(const std::optional<std::string> refusal,
                connection_.try_run(HostSql::release_statement));

@@ -15,6 +15,7 @@
 
 #include "sql/exec/connection.h"
 #include "sql/exec/statement.h"
+#include "sql/exec/vector_guard.h"
 #include "sql/generated_key.h"
 #include "sql/result.h"
 #include "sql/stream.h"
@@ -124,6 +125,7 @@ class RequestRunner {
   const RequestLimits limits_;
   StatementObserver* const observer_;
   StatementCache cache_;
+  VectorGuard vector_guard_{connection_};
   std::optional<SchemaFacts> schema_facts_;  // nullopt: not known.
   bool rolled_back_ = false;
   bool changed_schema_ = false;

@@ -26,6 +26,7 @@ class FunctionState {
   // Word N of a request is the SipHash of N, as 8 little-endian bytes, with the seed as the key.
   std::uint64_t next_random();
   [[nodiscard]] std::int64_t total_changes(sqlite3* db) const;
+  void discount_changes(std::int64_t rows) { changes_offset_ -= rows; }
 
  private:
   bool* const asked_;

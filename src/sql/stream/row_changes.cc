@@ -6,16 +6,14 @@
 #include <bit>
 #include <string_view>
 
-#include "sql/exec/connection.h"
-
 namespace lockstep::sql {
 
 void RowChanges::watch() {
-  sqlite3_preupdate_hook(connection_.handle(), &on_row, this);
+  usual_ = connection_.replace_row_hook({&on_row, this});
 }
 
 void RowChanges::unwatch() {
-  sqlite3_preupdate_hook(connection_.handle(), usual_.call, usual_.context);
+  connection_.replace_row_hook(usual_);
 }
 
 void RowChanges::begin_statement(std::span<const RowId> locked) {

@@ -12,22 +12,15 @@
 #include <vector>
 
 #include "base/hash.h"
+#include "sql/exec/connection.h"
 #include "sql/stream.h"
 
 namespace lockstep::sql {
 
-class Connection;
-
 class RowChanges {
  public:
-  struct Hook {
-    void (*call)(void*, sqlite3*, int, const char*, const char*, sqlite3_int64,
-                 sqlite3_int64) = nullptr;
-    void* context = nullptr;
-  };
-  // `connection` outlives it. SQLite has only one pre-update hook, so every row is passed on to the
-  // connection's `usual` one, if it has any.
-  RowChanges(Connection& connection, Hook usual) : connection_(connection), usual_(usual) {}
+  // `connection` outlives it. Every row is passed on to the pre-update hook that watch() replaces.
+  explicit RowChanges(Connection& connection) : connection_(connection) {}
 
   // Call these around the step in which a statement makes its changes. The hook must not be set
   // while statements are prepared for the cache, because it slows down a DELETE without WHERE.
@@ -54,7 +47,7 @@ class RowChanges {
   std::uint64_t hash_of_values(ValueFn value_of);
 
   Connection& connection_;
-  const Hook usual_;
+  RowHook usual_;
   RunningHash hash_;
   std::vector<ChangedRow> rows_;
   // Of the running statement.

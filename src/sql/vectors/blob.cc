@@ -186,6 +186,10 @@ std::optional<Shape> shape_of_column(std::string_view declared) {
   return std::nullopt;
 }
 
+std::string column_type_of(Shape shape) {
+  return fmt::format("{}({})", name_of(shape.type), shape.size);
+}
+
 std::string difference_of(Shape first, Shape second) {
   if (first.type != second.type)
     return fmt::format("types are different: {} != {}", name_of(first.type), name_of(second.type));

@@ -52,6 +52,8 @@ Result<std::string> convert(const Vector& vector, Type type);
 
 // Reads a column's declared type, such as "F32_BLOB(3)". Returns nullopt if it is no vector type.
 std::optional<Shape> shape_of_column(std::string_view declared);
+// The reverse: the declared type for a shape.
+std::string column_type_of(Shape shape);
 // Says how two shapes differ. Programs for libSQL look for "dimensions are different: 3 != 4".
 std::string difference_of(Shape first, Shape second);
 

@@ -182,10 +182,22 @@ TEST_F(UpgradeScenario, the_settings_of_streams_need_version_2) {
             (node::ClusterSettings{.version = 2, .concurrent_transactions = true}));
 }
 
+TEST_F(UpgradeScenario, check_vectors_needs_version_4) {
+  start_upgraded();
+  ASSERT_EQ(raise(3), "");
+  EXPECT_EQ(post_settings(R"({"check_vectors":true})"),
+            "409 check_vectors needs cluster version 4, but the cluster is at version 3. Upgrade "
+            "every member, then send {\"cluster_version\": 4} to POST /settings\n");
+  ASSERT_EQ(raise(4), "");
+  EXPECT_EQ(post_settings(R"({"check_vectors":true})"), "200 ");
+  EXPECT_EQ(status(0).settings, (node::ClusterSettings{.version = 4, .check_vectors = true}));
+}
+
 TEST_F(UpgradeScenario, other_changes_and_a_forced_recovery_keep_the_version_and_the_settings) {
   start_with({kThisRelease, kThisRelease, kThisRelease});
   settle();
-  for (const std::string name : {"concurrent_transactions", "stream_foreign_keys", "foreign_keys"})
+  for (const std::string name :
+       {"concurrent_transactions", "stream_foreign_keys", "foreign_keys", "check_vectors"})
     EXPECT_EQ(post_settings("{\"" + name + "\":true}"), "200 ");
   settle();
   const ClusterId before = status(0).cluster;
@@ -197,7 +209,8 @@ TEST_F(UpgradeScenario, other_changes_and_a_forced_recovery_keep_the_version_and
     EXPECT_EQ(status(i).settings, (node::ClusterSettings{.version = 4,
                                                          .foreign_keys = true,
                                                          .concurrent_transactions = true,
-                                                         .stream_foreign_keys = true}));
+                                                         .stream_foreign_keys = true,
+                                                         .check_vectors = true}));
 }
 
 TEST_F(UpgradeScenario, a_node_that_lacks_the_version_cannot_join) {
@@ -277,7 +290,11 @@ TEST(ClusterSettings, have_a_fixed_encoding_that_later_formats_extend) {
   settings.last_backup = 0x0102;
   membership.settings = encode(settings);
   EXPECT_EQ(membership.settings, "\x06" + fields + std::string("\x02\x01\0\0\0\0\0\0", 8));
-  membership.settings[0] = 7;
+  const std::string more_fields = membership.settings.substr(1);
+  settings.check_vectors = true;
+  membership.settings = encode(settings);
+  EXPECT_EQ(membership.settings, "\x07" + more_fields + "\x01");
+  membership.settings[0] = 8;
   membership.settings += "more";
   EXPECT_EQ(node::settings_of(membership), settings);
 }
