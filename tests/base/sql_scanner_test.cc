@@ -116,6 +116,7 @@ TEST(SqlSplitter, a_semicolon_ends_a_statement_unless_it_is_quoted) {
       {"sélect; Ω;", {"sélect", "Ω"}},
       {std::string(kMark) + "x;" + kMark + "y;" + kMark, {"x", "y"}},
       {"SELECT $a(;'); x", {"SELECT $a(;')", "x"}},
+      {"$a::(;); 1e+5.$b(;); 1e-5.$c(;)", {"$a::(;)", "1e+5.$b(;)", "1e-5.$c(;)"}},
   };
   for (const auto& [text, expected] : cases)
     for (const std::size_t step : {1U, 2U, 3U, 1000U})
