@@ -14,8 +14,8 @@
 #include "shell/commands/commands.h"
 #include "shell/completion.h"
 #include "shell/util/csv.h"
-#include "shell/util/kind.h"
 #include "shell/util/splitter.h"
+#include "shell/util/statement_text.h"
 #include "shell/util/text.h"
 
 namespace shell = lockstep::shell;
@@ -75,8 +75,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     CHECK(found != std::string_view::npos);
     at = found + whole[i].sql.size();
     CHECK(whole[i].line <= 1U + static_cast<std::size_t>(std::ranges::count(text, '\n')));
-    (void)shell::kind_of(whole[i].sql);
-    (void)lockstep::client::Statement(whole[i].sql);
+    (void)shell::switches_foreign_keys(lockstep::client::Statement(whole[i].sql));
+    (void)shell::names_current_time(shell::terminable(whole[i].sql));
   }
   CHECK(records(text, text.size() + 1) == records(text, step));
   (void)shell::detect_dialect(text, true, {});

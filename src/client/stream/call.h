@@ -22,6 +22,9 @@ struct CallOptions {
   Duration timeout = seconds(30);  // How long a call keeps trying after its first failure.
   // A read whose response is longer fails with RESPONSE_TOO_LARGE. 0 means no limit.
   std::uint64_t read_bytes_max = 0;
+  // These raise the limits of the request that begins a transaction after Stream::begin_later().
+  std::size_t first_statements_max = 0;
+  std::size_t first_bytes_max = 0;
 };
 
 class Call {

@@ -90,10 +90,15 @@ void classify_control(Statement& statement, std::string_view first, Words rest) 
   using enum Statement::Kind;
   if (first == "begin") {
     statement.is_recordable = rest.empty() || rest[0] != "exclusive";
-    if (!rest.empty() && rest[0] == "deferred") rest.erase(rest.begin());
-    statement.kind = rest.empty() || rest == Words{"transaction"} ? begin_deferred : begin;
+    const bool locks = !rest.empty() && is_one_of(rest[0], {"immediate", "exclusive"});
+    if (locks || (!rest.empty() && rest[0] == "deferred")) rest.erase(rest.begin());
+    const bool is_plain = rest.empty() || rest == Words{"transaction"};
+    statement.kind = is_plain && !locks ? begin_deferred : begin;
+    // A transaction may have a name.
+    statement.is_malformed = !is_plain && (rest[0] != "transaction" || rest.size() > 2);
   } else if (first == "savepoint" || first == "release") {
     statement.kind = first == "savepoint" ? savepoint : release;
+    statement.is_malformed = rest.empty();
   } else if (first == "rollback" && std::ranges::count(rest, "to") > 0) {
     statement.kind = rollback_to;
   } else if (rest.empty() || (rest[0] == "transaction" && rest.size() <= 2)) {

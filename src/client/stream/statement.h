@@ -50,6 +50,7 @@ struct Statement {
   bool changes_rows = false;     // It is an INSERT, REPLACE, UPDATE or DELETE.
   bool creates_objects = false;  // It may create a TEMP object or attach a database.
   bool drops_objects = false;
+  bool is_malformed = false;  // It is a BEGIN, SAVEPOINT or RELEASE that SQLite does not accept.
   bool runs_alone = false;    // It shares no request with other statements of the caller.
   bool is_recordable = true;  // A transaction with it can be repeated on another stream.
 };

@@ -74,7 +74,7 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
       if (outcome) ++done;
       continue;
     }
-    const std::size_t size = batch_size(statements.subspan(done));
+    const std::size_t size = batch_size(statements.subspan(done), options);
     Batch batch{statements.subspan(done, size), receiver};
     outcome = run_batch(batch, options);
     done += size - batch.rest.size();
@@ -88,20 +88,25 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
   return outcome;
 }
 
-std::size_t Stream::batch_size(std::span<const Statement> statements) const {
+std::size_t Stream::batch_size(std::span<const Statement> statements,
+                               const CallOptions& options) const {
   using enum Statement::Kind;
   const bool has_begin = unsent_begin_ || (is_open_ && !began_with_savepoint_);
   // The first request of a transaction is repeated unseen. If it read and then wrote, it could lose
   // every race, and the caller would never learn that it should lock.
   const bool opens_snapshot =
       unsent_begin_ && unsent_begin_->kind == begin_deferred && statements[0].kind == read;
+  const std::size_t size_max =
+      std::max(kBatchStatementsMax, unsent_begin_ ? options.first_statements_max : 0);
+  const std::size_t bytes_max =
+      std::max(kBatchBytesMax, unsent_begin_ ? options.first_bytes_max : 0);
   std::size_t size = 0;
   std::size_t bytes = 0;
-  for (const Statement& each : statements.first(std::min(statements.size(), kBatchStatementsMax))) {
+  for (const Statement& each : statements.first(std::min(statements.size(), size_max))) {
     const bool is_nested =
         has_begin && (each.kind == savepoint || each.kind == release || each.kind == rollback_to);
     bytes += each.size();
-    if ((each.runs_alone && !is_nested) || bytes > kBatchBytesMax || each.sql.contains('\0')) break;
+    if ((each.runs_alone && !is_nested) || bytes > bytes_max || each.sql.contains('\0')) break;
     if (opens_snapshot && each.kind != read) break;
     ++size;
   }

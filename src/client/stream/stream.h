@@ -104,7 +104,8 @@ class Stream {
   };
 
   // These decide what to send, and what the caller is told (stream.cc).
-  [[nodiscard]] std::size_t batch_size(std::span<const Statement> statements) const;
+  [[nodiscard]] std::size_t batch_size(std::span<const Statement> statements,
+                                       const CallOptions& options) const;
   std::optional<Outcome> run_locally(const Statement& statement);
   Outcome run_batch(Batch& batch, const CallOptions& options);
   Outcome outcome_of(const Reply& reply, const Call& call);

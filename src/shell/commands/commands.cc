@@ -35,6 +35,10 @@ Status set_headers(Shell& shell, const Arguments& arguments) {
   return set_switch(shell, arguments, shell.session().settings.look.headers);
 }
 
+Status set_quiet(Shell& shell, const Arguments& arguments) {
+  return set_switch(shell, arguments, shell.session().output.quiet);
+}
+
 Status set_level(Shell& shell, const Arguments& arguments) {
   std::string& level = shell.session().settings.level;
   if (arguments.empty()) {
@@ -96,7 +100,7 @@ Status show(Shell& shell, const Arguments&) {
   std::string hosts;
   for (const HostPort& each : session.nodes.hosts()) hosts += ' ' + to_string(each);
   const std::string& path = session.output.path();
-  const std::array<std::pair<const char*, std::string>, 13> lines{{
+  const std::array<std::pair<const char*, std::string>, 14> lines{{
       {"bail", word(now.bail)},
       {"blobarray", word(now.blob_array)},
       {"changes", word(now.changes)},
@@ -108,6 +112,7 @@ Status show(Shell& shell, const Arguments&) {
       {"mode", std::string(name_of(now.look.mode))},
       {"nullvalue", json_string(now.look.null)},
       {"output", path.empty() ? "stdout" : path},
+      {"quiet", word(session.output.quiet)},
       {"timer", word(now.timer)},
       {"transaction", shell.runner().in_transaction() ? "open" : "none"},
   }};
@@ -134,6 +139,28 @@ Status help(Shell& shell, const Arguments& arguments) {
   return {};
 }
 
+// The help of a command lists its options, each followed by a space or a bracket.
+bool has_option(const Command& command, const std::string& option) {
+  const std::string help = std::string(command.usage) + ' ' + std::string(command.meaning);
+  return option.starts_with("--") && (help.contains(option + ' ') || help.contains(option + ']'));
+}
+
+// A command would otherwise take an option of the sqlite3 shell for a file or a pattern.
+Status check_options(const Command& command, const Arguments& arguments) {
+  const bool takes_names = std::ranges::any_of(
+      std::array{"FILE", "TABLE", "NAME"}, [&](auto word) { return command.usage.contains(word); });
+  for (const std::string& each : arguments) {
+    const std::size_t dashes = each.find_first_not_of('-');
+    const bool is_option =
+        (dashes == 1 || dashes == 2) &&
+        each.find_first_not_of("-abcdefghijklmnopqrstuvwxyz") == std::string::npos;
+    if (takes_names && is_option && !has_option(command, each))
+      return fail(Errc::invalid, "unknown option " + each + "; usage: " +
+                                     std::string(command.name) + ' ' + std::string(command.usage));
+  }
+  return {};
+}
+
 constexpr Command kCommands[] = {
     {".bail", "[on|off]", "Show or set whether to stop at the first error", 0, 1,
      set_member<&Settings::bail>},
@@ -154,6 +181,8 @@ constexpr Command kCommands[] = {
     {".nullvalue", "TEXT", "Set the text that stands for NULL in output and in .import", 1, 1,
      set_null},
     {".print", "TEXT...", "Print the text", 0, 999, print},
+    {".quiet", "[on|off]", "Show or set whether status lines such as OK are left out", 0, 1,
+     set_quiet},
     {".quit", "[CODE]", "Exit this program", 0, 1, quit},
     {".show", "", "Show the settings", 0, 0, show},
     {".timer", "[on|off]", "Show or set whether statements print their run time", 0, 1,
@@ -201,6 +230,7 @@ Status run_command(Shell& shell, std::string_view line) {
     return fail(Errc::invalid,
                 "unknown command " + std::string(name) + " (.help lists the commands)");
   TRY_ASSIGN(Arguments arguments, split_arguments(line.substr(name.size())));
+  TRY(check_options(*found, arguments));
   if (!arguments.empty() && (found->usage.starts_with("FILE") || found->usage.starts_with("[FILE")))
     arguments[0] = expand_home(arguments[0]);
   if (arguments.size() < found->least || arguments.size() > found->most)

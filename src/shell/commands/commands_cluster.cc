@@ -24,6 +24,10 @@ void print(Shell& shell, const std::string& text) {
   output.write(output.is_terminal() ? harmless(text) : text);
 }
 
+void print_status(Shell& shell, const std::string& text) {
+  if (!shell.session().output.quiet) print(shell, text);
+}
+
 Status show_here(Shell& shell, const std::string& target) {
   TRY_ASSIGN(const client::Answer answer, shell.session().ask({.target = target}, Repeat::here));
   TRY_ASSIGN(const Json value, parse_json(answer.body));
@@ -76,8 +80,9 @@ Status reap(Shell& shell, const Arguments&) {
   TRY_ASSIGN(const client::Answer answer,
              shell.session().ask({.method = "POST", .target = "/reap"}, Repeat::here));
   TRY_ASSIGN(const Json done, parse_json(answer.body));
-  print(shell, "snapshots reaped: " + std::string(done.text_of("snapshots_reaped")) +
-                   ", WALs checkpointed: " + std::string(done.text_of("wals_checkpointed")) + '\n');
+  print_status(shell, "snapshots reaped: " + std::string(done.text_of("snapshots_reaped")) +
+                          ", WALs checkpointed: " + std::string(done.text_of("wals_checkpointed")) +
+                          '\n');
   return {};
 }
 
@@ -86,7 +91,7 @@ Status remove_node(Shell& shell, const Arguments& arguments) {
                            .target = "/remove",
                            .body = "{\"id\":" + json_string(arguments[0]) + '}'},
                           Repeat::never));
-  print(shell, "node " + arguments[0] + " removed\n");
+  print_status(shell, "node " + arguments[0] + " removed\n");
   return {};
 }
 
@@ -98,7 +103,7 @@ Status snapshot(Shell& shell, const Arguments& arguments) {
              session.nodes.ask(request, session.long_patience(), Repeat::here));
   if (answer.status != 200 && answer.status != 204)
     return fail(Errc::refused, session.refusal(answer));
-  print(shell, answer.status == 200 ? "snapshot taken\n" : "nothing new to snapshot\n");
+  print_status(shell, answer.status == 200 ? "snapshot taken\n" : "nothing new to snapshot\n");
   return {};
 }
 
@@ -109,7 +114,7 @@ Status step_down(Shell& shell, const Arguments& arguments) {
     request.body = "{\"id\":" + json_string(arguments[0]) + '}';
   }
   TRY(shell.session().ask(request, Repeat::never));
-  print(shell, "leadership transferred\n");
+  print_status(shell, "leadership transferred\n");
   return {};
 }
 
@@ -141,8 +146,8 @@ Status dump_system(Shell& shell, const Arguments& arguments) {
   TRY(file.redirect(arguments[0]));
   file.write(file.is_terminal() ? harmless(text) : text);
   TRY(file.flush());
-  print(shell, "system information of " + counted(found.items.size(), "node") + " written to " +
-                   arguments[0] + '\n');
+  print_status(shell, "system information of " + counted(found.items.size(), "node") +
+                          " written to " + arguments[0] + '\n');
   return {};
 }
 

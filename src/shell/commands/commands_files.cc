@@ -51,7 +51,7 @@ Status backup(Shell& shell, const Arguments& arguments) {
     if (answer.status != 200) return fail(Errc::refused, session.refusal(answer, "backup"));
   }
   TRY(file.complete());
-  session.output.write("backup file written successfully\n");
+  session.output.write_status("backup file written successfully\n");
   return {};
 }
 
@@ -61,14 +61,14 @@ Status restore(Shell& shell, const Arguments& arguments) {
   const bool replace = std::erase(files, "--replace") > 0;
   if (files.size() != 1) return fail(Errc::invalid, "usage: .restore FILE [--replace]");
   TRY(restore_file(shell.session(), expand_home(files[0]), replace));
-  shell.session().output.write("Database restored successfully.\n");
+  shell.session().output.write_status("Database restored successfully.\n");
   return {};
 }
 
 Status boot(Shell& shell, const Arguments& arguments) {
   TRY(shell.runner().check_outside());
   TRY(boot_file(shell.session(), arguments[0]));
-  shell.session().output.write("Node booted successfully.\n");
+  shell.session().output.write_status("Node booted successfully.\n");
   return {};
 }
 
@@ -143,11 +143,14 @@ Status dump_database(Shell& shell, const Arguments& arguments) {
     TRY(dump_into(session, names_of(std::span(arguments).subspan(1)), write));
   }
   TRY(file.complete());
-  session.output.write("SQL text file written successfully\n");
+  session.output.write_status("SQL text file written successfully\n");
   return {};
 }
 
 Status redirect(Shell& shell, const Arguments& arguments) {
+  if (!arguments.empty() && arguments[0].starts_with('|'))
+    return fail(Errc::invalid,
+                ".output cannot run a command; write to a file, or pipe the shell's output");
   return shell.session().output.redirect(
       arguments.empty() || arguments[0] == "stdout" ? std::string() : arguments[0]);
 }
@@ -220,6 +223,7 @@ constexpr Command kFileCommands[] = {
      "--separator C  use C, or tab (default: detect , ; | or tab)\n"
      "--skip N       ignore N lines above the header\n"
      "--no-header    fill the columns of an existing table by position\n"
+     "--csv          prefer the comma if several separators fit\n"
      "--no-quotes    treat quotes as ordinary characters\n"
      "--batches      commit in batches, which stay after an error",
      2, 10, import},

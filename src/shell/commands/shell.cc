@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "shell/commands/commands.h"
+#include "shell/commands/terminator.h"
 #include "shell/session/restore.h"
-#include "shell/util/kind.h"
 #include "shell/util/side_files.h"
 #include "shell/util/text.h"
 
@@ -31,9 +31,11 @@ std::string command_in(std::string_view line) {
 }  // namespace
 
 void Shell::line(Source& source, std::string_view text) {
+  if (takes_terminator(source, text) || is_over()) return;
   if (!source.splitter.is_inside()) {
     // Files that were concatenated have a byte order mark in the middle.
     if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+    if (text.starts_with('#') || is_terminator(text)) text = {};
     if (const std::string found = command_in(trimmed(text)); !found.empty()) {
       command(source, found);
       source.splitter.add("\n");
@@ -48,6 +50,37 @@ void Shell::line(Source& source, std::string_view text) {
       text = {};
     }
   }
+  add_sql(source, text);
+  // A line is a statement for rqlite's shell; one that cannot end here may go on all the same.
+  if (session_.settings.rqlite && !source.splitter.is_nested() && !is_over()) end(source);
+}
+
+// Deals with "go" and "/". Returns true if it has taken the line.
+bool Shell::takes_terminator(Source& source, std::string_view text) {
+  if (!source.undecided.empty()) {
+    const std::optional<bool> ends = terminator_ends_statement(source.undecided, text);
+    if (!ends) {
+      source.undecided.append(1, '\n').append(text);
+      return true;
+    }
+    decide(source, *ends);
+  }
+  if (!source.splitter.is_inside() || !is_terminator(text) || !source.splitter.can_end())
+    return false;
+  const std::optional<SplitStatement> begun = SqlSplitter(source.splitter).rest();
+  if (!begun || expects_operand(begun->sql)) return false;
+  source.undecided = text;
+  if (has_no_expressions(begun->sql)) decide(source, true);
+  return true;
+}
+
+void Shell::decide(Source& source, bool ends_statement) {
+  std::string lines = std::exchange(source.undecided, {});
+  if (ends_statement) lines.replace(0, lines.find('\n'), ";");
+  add_sql(source, lines);
+}
+
+void Shell::add_sql(Source& source, std::string_view text) {
   source.splitter.add(text);
   source.splitter.add("\n");
   while (!is_over() && !session_.is_interrupted()) {
@@ -55,28 +88,24 @@ void Shell::line(Source& source, std::string_view text) {
     if (!statement) break;
     run(source, *statement);
   }
-  // A line is a statement for rqlite's shell; one that cannot end here may go on all the same.
-  if (session_.settings.rqlite && !source.splitter.is_nested() && !is_over()) end(source);
 }
 
 void Shell::end(Source& source) {
+  if (!source.undecided.empty()) decide(source, true);
   if (is_over() || session_.is_interrupted()) return;
   if (const auto statement = source.splitter.rest()) run(source, *statement);
 }
 
-void Shell::run(Source& source, const Statement& statement) {
+void Shell::run(Source& source, const SplitStatement& statement) {
   session_.place = place_of(source.name, statement.line);
   const bool had_failed = session_.failed();
-  runner_.run(statement);
-  const Kind kind = kind_of(statement.sql);
+  const bool may_have_committed = runner_.run(statement);
   if (!had_failed && is_over() && source.has_committed && depth_ > 0)
     session_.note("The earlier changes of " + source.name +
                   " that were committed are kept. Remove them before you try again. A file loads "
                   "whole or not at all between one BEGIN and COMMIT, or in place of the database "
                   "with .restore --replace FILE.");
-  if (!runner_.in_transaction() && (kind == Kind::commit || kind == Kind::other) &&
-      !is_pragma(statement.sql))
-    source.has_committed = true;
+  if (may_have_committed) source.has_committed = true;
   session_.place.clear();
 }
 
@@ -92,10 +121,15 @@ Status Shell::read_file(const std::string& path) {
     return fail(Errc::invalid, "cannot read " + path + ": .read is nested " +
                                    std::to_string(kDepthMax) +
                                    " levels deep; check whether the file reads itself");
+  if (session_.output.is_unfinished(path))
+    return fail(Errc::invalid, "cannot read " + path +
+                                   ": the open transaction writes its results to it only at "
+                                   "COMMIT. Write the file before BEGIN");
   TRY_ASSIGN(InputFile file, InputFile::open(path));
   ++depth_;
   Status done = read_stream(file, path);
   --depth_;
+  if (depth_ == 0 && session_.settings.interactive) runner_.release_output();
   return done;
 }
 

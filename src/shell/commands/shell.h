@@ -6,10 +6,10 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text/sql_splitter.h"
 #include "shell/session/session.h"
 #include "shell/sql/runner.h"
 #include "shell/util/input_file.h"
-#include "shell/util/splitter.h"
 
 namespace lockstep::shell {
 
@@ -21,8 +21,10 @@ class Shell {
   // of another's.
   struct Source {
     std::string name;  // for errors: " of x.sql"; "": a person
-    Splitter splitter;
+    SqlSplitter splitter;
     bool has_committed = false;
+    // A line "go" or "/" and the lines after it, until it is clear whether it ends the statement.
+    std::string undecided = {};
   };
 
   // One line, without its end. Does at once what it completes.
@@ -44,7 +46,10 @@ class Shell {
   [[nodiscard]] Runner& runner() { return runner_; }
 
  private:
-  void run(Source& source, const Statement& statement);
+  bool takes_terminator(Source& source, std::string_view text);
+  void decide(Source& source, bool ends_statement);
+  void add_sql(Source& source, std::string_view text);
+  void run(Source& source, const SplitStatement& statement);
   void command(Source& source, std::string_view text);
 
   Session& session_;

@@ -65,7 +65,8 @@ void ResultsReader::decode_stored_values(Json& cells) const {
     if (cell.keys.size() != 1) continue;
     if (auto bytes = from_base64(cell.items[0].text))
       cell = cell_of({cell.keys[0] == "text" ? text : blob, *std::move(bytes)},
-                     i < types_.items.size() && is_textual(types_.items[i].text), blob_array_);
+                     i < types_.items.size() && is_textual(types_.items[i].text),
+                     results_.wants_blob_arrays(blob_array_));
   }
 }
 

@@ -18,6 +18,8 @@ class Results {
   virtual void row(const Json& cells) = 0;
   // A statement is complete: its object without the rows. A failure ends the request.
   virtual Status statement(const Json& result) = 0;
+  // Whether the BLOBs of the current statement become arrays. `usual` is the reader's setting.
+  [[nodiscard]] virtual bool wants_blob_arrays(bool usual) const { return usual; }
 };
 
 // Discards rows, and fails at the first statement that has an error.

@@ -309,7 +309,7 @@ Status import_csv(Session& session, const ImportOptions& options) {
   Import import(session, options, table);
   if (const Status done = import_rows(file, table, import); !done)
     return refuse(done.error(), import.abandon());
-  session.output.write(counted(import.rows(), "row") + " inserted\n");
+  session.output.write_status(counted(import.rows(), "row") + " inserted\n");
   for (const auto& warnings : {table.warnings(), import.number_warnings()})
     for (const std::string& each : warnings) session.note("Warning: " + options.path + ": " + each);
   return {};

@@ -10,6 +10,7 @@
 #include "client/stream/backoff.h"
 #include "client/stream/cluster.h"
 #include "client/stream/pipeline.h"
+#include "shell/session/cluster_sender.h"
 #include "shell/session/session.h"
 
 namespace lockstep::shell {
@@ -17,6 +18,8 @@ namespace {
 
 constexpr Duration kKeyedRetryTime = seconds(30);
 constexpr Duration kKeySupportAgeMax = seconds(60);
+// Using a key up needs the writer, which a cancelled write does not await for longer than this.
+constexpr Duration kCancelTime = seconds(10);
 constexpr unsigned kKeyTaken = 422;
 // A response with a top-level error has no results, so a longer one is not parsed for it.
 constexpr std::size_t kFailedResponseBytesMax = 64U << 10U;
@@ -43,20 +46,6 @@ Status ask_about_keys(Session& session) {
   return {};
 }
 
-Result<client::Answer> ask_once(Session& session, client::Request request, const std::string& key) {
-  if (!key.empty()) request.headers.emplace_back("Idempotency-Key", key);
-  std::string body;
-  const client::Receiver keep = [&body](const client::Answer&, std::string_view piece) -> Status {
-    body += piece;
-    return {};
-  };
-  auto answer =
-      session.nodes.ask(request, session.statement_patience(), client::Repeat::never, keep);
-  if (!answer) return std::unexpected(session.without_response(std::move(answer).error(), true));
-  if (answer->status == 200) answer->body = std::move(body);
-  return answer;
-}
-
 // Returns nullopt if the response has results.
 std::optional<std::string> request_error_in(const client::Answer& answer) {
   if (answer.status != 200) return "";
@@ -68,23 +57,31 @@ std::optional<std::string> request_error_in(const client::Answer& answer) {
 
 class KeyedRequest {
  public:
-  KeyedRequest(Session& session, const client::Request& request)
-      : session_(session), request_(request) {}
+  KeyedRequest(Session& session, const client::Request& request, client::Cluster* cluster)
+      : session_(session), request_(request) {
+    if (cluster == nullptr) return;
+    sender_.emplace(*cluster, client::Waiting{.stop = session.stop});
+    if (session.settings.has_timeout) sender_->waiting.silence = session.settings.timeout;
+  }
 
   Result<client::Answer> run() {
     const Settings& settings = session_.settings;
     const bool is_limited = settings.has_timeout && settings.timeout > Duration{};
     client::Backoff backoff(is_limited ? settings.timeout : kKeyedRetryTime);
     while (true) {
+      if (key_.empty() && sender_) key_ = sender_->make_key().value_or("");
       if (key_.empty()) {
+        sender_.reset();
         TRY(ask_about_keys(session_));
-        if (!session_.keys->has_keys) return ask_once(session_, request_, "");
+        if (!session_.keys->has_keys) return ask_once(request_, "");
         key_ = new_key(session_.keys->index);
       }
-      Result<client::Answer> last = ask_once(session_, request_, key_);
+      Result<client::Answer> last = ask_once(request_, key_);
       const Next next = last ? judge(*last) : judge(last.error());
       if (next == Next::done) return last;
-      if (next == Next::without_key) return ask_once(session_, request_, "");
+      if (next == Next::without_key) return ask_once(request_, "");
+      if (doubt_ && sender_ && (sender_->has_timed_out() || session_.is_interrupted()))
+        return cancel();
       if (next == Next::again && backoff.wait(session_.stop)) continue;
       // The next request of a script then fails at once if no node can be reached.
       session_.keys.reset();
@@ -103,6 +100,54 @@ class KeyedRequest {
     const auto bits = client::system_platform().random_bits();
     const std::string key = hex_of(bits[0]) + hex_of(bits[1]);
     return index.empty() ? key : "lockstep-after." + index + '.' + key;
+  }
+
+  Result<client::Answer> ask_once(client::Request request, const std::string& key) {
+    if (!key.empty()) request.headers.emplace_back("Idempotency-Key", key);
+    std::string body;
+    const client::Receiver keep = [&body](const client::Answer&, std::string_view piece) -> Status {
+      body += piece;
+      return {};
+    };
+    auto answer = sender_ ? sender_->send(request, keep)
+                          : session_.nodes.ask(request, session_.statement_patience(),
+                                               client::Repeat::never, keep);
+    if (answer && answer->status == 200) answer->body = std::move(body);
+    if (answer) return answer;
+    if (!sender_)
+      return std::unexpected(session_.without_response(std::move(answer).error(), true));
+    if (answer.error().code == Errc::unknown) {
+      lost_ = answer.error().text;
+      answer.error().text += "; it may or may not take effect";
+    }
+    return answer;
+  }
+
+  // Once another request has used the key up, no attempt can commit.
+  Result<client::Answer> use_key_up() {
+    client::Request other{request_.method, request_.target, request_.headers,
+                          R"(["SELECT 'this request only uses up its key'"])"};
+    return ask_once(std::move(other), key_);
+  }
+
+  static bool is_success(const Result<client::Answer>& answer) {
+    return answer && !request_error_in(*answer) && first_error_in(answer->body);
+  }
+
+  Result<client::Answer> cancel() {
+    const std::string text =
+        sender_->has_timed_out()
+            ? lost_ + "; it was cancelled and had no effect. Raise -t, or leave it out"
+            : "interrupted";
+    sender_->waiting = {.silence = sender_->waiting.silence.value_or(kCancelTime)};
+    const Result<client::Answer> used = use_key_up();
+    if (is_success(used)) return fail(Errc::cancelled, text);
+    if (used && used->status == kKeyTaken) {
+      // An attempt has run, and its response is stored.
+      Result<client::Answer> stored = ask_once(request_, key_);
+      if (stored && !request_error_in(*stored)) return stored;
+    }
+    return std::unexpected(*std::move(doubt_));
   }
 
   Next judge(const Error& error) {
@@ -131,23 +176,21 @@ class KeyedRequest {
 
   Next doubt(Error error) {
     doubt_ = std::move(error);
-    if (!session_.is_interrupted())
+    if (!sender_ && !session_.is_interrupted())
       session_.nodes.move_on("the outcome of a write is not known yet");
     return Next::again;
   }
 
   // The cluster does not store every failure with its key, so an earlier attempt could still
-  // commit. Once another request has used the key up, none can.
+  // commit.
   Next confirm_failure(const client::Answer& failure) {
     // An operator or a limit can stop a request before its key is looked up.
     const Reason reason =
         client::outcome_of(failure, request_error_in(failure).value_or("")).reason;
     if (is_key_stored_)
       return failure.status == 200 && reason == Reason::none ? Next::done : Next::again;
-    client::Request other = request_;
-    other.body = R"(["SELECT 'this request only uses up its key'"])";
-    const Result<client::Answer> used = ask_once(session_, std::move(other), key_);
-    if (used && !request_error_in(*used) && first_error_in(used->body)) return Next::done;
+    const Result<client::Answer> used = use_key_up();
+    if (is_success(used)) return Next::done;
     // The next attempt gets the response that is stored with the key.
     is_key_stored_ = used && used->status == kKeyTaken;
     return Next::again;
@@ -155,6 +198,8 @@ class KeyedRequest {
 
   Session& session_;
   const client::Request& request_;
+  std::optional<ClusterSender> sender_;
+  std::string lost_;  // Why the last response of `sender_` did not arrive.
   std::string key_;
   std::optional<Error> doubt_;  // An attempt may have taken effect, or may still do so.
   bool is_key_stored_ = false;
@@ -162,8 +207,9 @@ class KeyedRequest {
 
 }  // namespace
 
-Result<client::Answer> send_keyed(Session& session, const client::Request& request) {
-  return KeyedRequest(session, request).run();
+Result<client::Answer> send_keyed(Session& session, const client::Request& request,
+                                  client::Cluster* cluster) {
+  return KeyedRequest(session, request, cluster).run();
 }
 
 }  // namespace lockstep::shell

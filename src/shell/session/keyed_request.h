@@ -10,6 +10,10 @@
 #include "base/result.h"
 #include "client/http.h"
 
+namespace lockstep::client {
+class Cluster;
+}
+
 namespace lockstep::shell {
 
 class Session;
@@ -22,7 +26,9 @@ struct KeySupport {
 };
 
 // Returns the complete response that holds for all attempts, which may be a failure. Errc::unknown:
-// the write may or may not take effect. After any other error it never does.
-Result<client::Answer> send_keyed(Session& session, const client::Request& request);
+// the write may or may not take effect. After any other error it never does. With a `cluster`,
+// the write goes through that (cluster_sender.h), and Ctrl-C and -t cancel it for certain.
+Result<client::Answer> send_keyed(Session& session, const client::Request& request,
+                                  client::Cluster* cluster);
 
 }  // namespace lockstep::shell

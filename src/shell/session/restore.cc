@@ -18,9 +18,9 @@
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
 #include "shell/util/input_file.h"
-#include "shell/util/kind.h"
 #include "shell/util/side_files.h"
 #include "shell/util/splitter.h"
+#include "shell/util/statement_text.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -88,11 +88,19 @@ class DumpCheck {
   }
 
   void see(const Statement& statement) {
-    const Kind kind = kind_of(statement.sql);
-    if (kind == Kind::foreign_keys_on || kind == Kind::foreign_keys_off) return;
+    using Kind = client::Statement::Kind;
+    // Most of a dump is INSERTs, which would take long to classify.
+    if (std::string_view sql = statement.sql; is_keyword(next_token(sql), "insert")) {
+      has_statements_ = true;
+      has_tables_ = has_tables_ || creates_table(statement.sql);
+      return;
+    }
+    const client::Statement classified(statement.sql);
+    const Kind kind = classified.is_malformed ? Kind::write : classified.kind;
+    if (switches_foreign_keys(classified)) return;
     has_statements_ = true;
     has_tables_ = has_tables_ || creates_table(statement.sql);
-    if (kind == Kind::begin) begin_line_ = statement.line;
+    if (kind == Kind::begin || kind == Kind::begin_deferred) begin_line_ = statement.line;
     if (kind != Kind::commit && kind != Kind::rollback) return;
     begin_line_ = 0;
     rolled_back_ = kind == Kind::rollback;

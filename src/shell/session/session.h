@@ -109,8 +109,9 @@ class Session {
     std::string path = "/db/request";  // with its parameters
     std::vector<std::string> statements;
     client::Repeat repeat = client::Repeat::never;
-    std::string narrower_path{};  // It needs fewer permissions, and is tried after a 401.
-    bool is_keyed = false;        // See send_keyed(). `results` sees only the last response.
+    std::string narrower_path{};         // It needs fewer permissions, and is tried after a 401.
+    bool is_keyed = false;               // See send_keyed(). `results` sees only the last response.
+    client::Cluster* cluster = nullptr;  // See send_keyed().
   };
   // A request that fails as a whole has the codes and the reason of failure_of().
   Status send(const Batch& batch, Results& results);

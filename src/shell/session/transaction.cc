@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "shell/session/session.h"
-#include "shell/util/kind.h"
+#include "shell/util/statement_text.h"
 
 namespace lockstep::shell {
 namespace {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/outcome_texts.h"
 #include "base/text/sql_tokens.h"
 #include "shell/sql/shown.h"
-#include "shell/sql/temp_names.h"
-#include "shell/util/kind.h"
+#include "shell/util/statement_text.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -20,6 +20,9 @@ constexpr Duration kKeepObjectsAlive = seconds(60);
 // A stream delivers a result only when it is complete. A longer one is read again from /db/query,
 // and printed as it arrives.
 constexpr std::uint64_t kHeldResultBytesMax = 16U << 20U;
+// A transaction takes the writer with its first request, so that should hold all of it.
+constexpr std::size_t kFirstRequestStatementsMax = 100'000;
+constexpr std::size_t kFirstRequestBytesMax = 32U << 20U;
 
 bool depends_on_foreign_keys(const client::Statement& statement) {
   if (statement.is_setting()) return false;
@@ -49,15 +52,26 @@ Result<StreamSupport> Connection::probe() {
   client::Request request =
       client::pipeline_request(client::Pipeline(std::nullopt, {}, true).body, "");
   request.headers.emplace_back("X-Lockstep-Options", "c-api");
-  TRY_ASSIGN(const client::Answer answer,
-             session_.nodes.ask(request, session_.patience(), client::Repeat::safely));
-  if (answer.status == kUnauthorized) return StreamSupport::refused;
-  client::ReplyReader reader(0);
-  const Status read = reader.put(answer.body);
-  const Result<client::Reply> reply = read ? reader.finish() : std::unexpected(read.error());
-  if (!reply && answer.status > 501) return fail(Errc::refused, session_.refusal(answer));
-  if (!reply) return StreamSupport::none;
-  return reply->counters || reply->is_transient() ? StreamSupport::full : StreamSupport::typed_only;
+  for (bool has_read = false;; has_read = true) {
+    TRY_ASSIGN(const client::Answer answer,
+               session_.nodes.ask(request, session_.patience(), client::Repeat::safely));
+    if (answer.status == kUnauthorized) return StreamSupport::refused;
+    client::ReplyReader reader(0);
+    const Status read = reader.put(answer.body);
+    const Result<client::Reply> reply = read ? reader.finish() : std::unexpected(read.error());
+    if (reply)
+      return reply->counters || reply->is_transient() ? StreamSupport::full
+                                                      : StreamSupport::typed_only;
+    if (answer.status <= 501) return StreamSupport::none;
+    // A proxy responds like this both if its nodes are down and if it has no route for the path.
+    // It lacks the route if it does so before and after a node has responded under /db/.
+    if (session_.streams || answer.header("x-rqlite-version") != nullptr)
+      return fail(Errc::refused, session_.refusal(answer));
+    if (has_read) return StreamSupport::none;
+    const auto other = session_.nodes.ask({.target = "/db/query?level=none&q=SELECT+1"},
+                                          session_.patience(), client::Repeat::safely);
+    if (!other || other->status >= 500) return fail(Errc::refused, session_.refusal(answer));
+  }
 }
 
 Result<StreamSupport> Connection::open() {
@@ -83,11 +97,25 @@ Result<StreamSupport> Connection::open() {
     }
     cluster_.emplace(std::move(options));
   }
-  if (cluster_ && !stream_) {
-    stream_.emplace(*cluster_);
-    for (const client::Statement& each : session_.pragmas) stream_->set_later(each);
-  }
+  if (cluster_ && !stream_) renew_stream();
   return *session_.streams;
+}
+
+void Connection::renew_stream() {
+  stream_.emplace(*cluster_);
+  for (const client::Statement& each : session_.pragmas) stream_->set_later(each);
+}
+
+Result<bool> Connection::prepare(std::span<const client::Statement> statements) {
+  TRY_ASSIGN(const StreamSupport support, open());
+  if (support != StreamSupport::full) return false;
+  if (!std::ranges::all_of(statements, is_read)) TRY(cluster_foreign_keys());
+  return true;
+}
+
+Status Connection::set_up(std::span<const client::Statement> statements) {
+  TRY(restore_counters(statements));
+  return follow_foreign_keys(statements);
 }
 
 // By itself, a stream would also follow the setting stream_foreign_keys. A script that rebuilds a
@@ -96,17 +124,38 @@ Status Connection::follow_foreign_keys(std::span<const client::Statement> statem
   if (session_.settings.rqlite || client::find_pragma(stream_->pragmas(), "foreign_keys") ||
       std::ranges::none_of(statements, depends_on_foreign_keys))
     return {};
+  TRY_ASSIGN(const bool is_on, cluster_foreign_keys());
+  stream_->set_later(client::Statement(foreign_keys_pragma(is_on)));
+  return {};
+}
+
+Result<bool> Connection::cluster_foreign_keys() {
   client::Backoff backoff(call_options().timeout);
-  while (true) {
+  while (!cluster_foreign_keys_) {
     const auto rows = session_.rows_of("PRAGMA foreign_keys", "linearizable");
     if (!rows && backoff.wait(session_.stop)) continue;
     was_unavailable_ = !rows;
     TRY(rows);
     if (rows->size() != 1 || rows->front().items.size() != 1)
       return fail(Errc::invalid, "the node did not say whether it enforces foreign keys");
-    stream_->set_later(client::Statement(foreign_keys_pragma(rows->front().items[0].text == "1")));
-    return {};
+    cluster_foreign_keys_ = rows->front().items[0].text == "1";
   }
+  return *cluster_foreign_keys_;
+}
+
+bool Connection::enforces_foreign_keys() const {
+  return session_.foreign_keys().value_or(cluster_foreign_keys_.value_or(false));
+}
+
+bool Connection::has_own_foreign_keys() const {
+  return cluster_foreign_keys_ && enforces_foreign_keys() != *cluster_foreign_keys_;
+}
+
+Session::Batch Connection::keyed_batch(bool is_transaction) {
+  return {.path = is_transaction ? "/db/request?transaction" : "/db/request",
+          .statements = {},
+          .is_keyed = true,
+          .cluster = &*cluster_};
 }
 
 client::CallOptions Connection::call_options() const {
@@ -139,64 +188,69 @@ bool Connection::begin_typed(const client::Statement& statement) {
 }
 
 bool Connection::run_now(const client::Statement& statement) {
-  if (const Status known = follow_foreign_keys({&statement, 1}); !known)
-    return report(known.error());
+  const std::span alone(&statement, 1);
+  if (const Status ready = set_up(alone); !ready) return report(ready.error());
   const bool was_in_transaction = in_transaction();
-  client::CallOptions options = call_options();
-  if (statement.counters.none()) options.read_bytes_max = kHeldResultBytesMax;
+  const client::Counters before = stream_->counters();
   client::StatementResult result;
   const auto start = SteadyClock::now();
-  const Outcome outcome = stream_->run(
-      statement, [&](client::StatementResult&& given) { result = std::move(given); }, options);
+  Outcome outcome;
+  // A transaction delivers the rows before it commits, so neither their size nor a lost response
+  // can lose them.
+  bool is_enclosed = !was_in_transaction && returns_stored_rows(statement);
+  if (is_enclosed) {
+    std::vector<HeldResult> results;
+    outcome = run_whole(alone, true, results);
+    if (outcome && results.front().with_rows) result = std::move(*results.front().with_rows);
+    // Only a statement by itself keeps the changes that OR FAIL asks for.
+    is_enclosed = outcome.code != "SQLITE_CONSTRAINT";
+  }
+  if (!is_enclosed) {
+    client::CallOptions options = call_options();
+    if (statement.counters.none()) options.read_bytes_max = kHeldResultBytesMax;
+    outcome = stream_->run(
+        statement, [&](client::StatementResult&& given) { result = std::move(given); }, options);
+  }
   last_request_ = SteadyClock::now();
+  follow_counters(before, alone.first(outcome ? 1 : 0));
   const bool lasts = !session_.settings.rqlite && session_.streams == StreamSupport::full;
   if (outcome) {
     if (lasts && statement.is_setting() &&
         !(was_in_transaction && statement.pragma == "foreign_keys"))
       client::set_pragma(session_.pragmas, statement);
-    result.last_insert_rowid = stream_->counters().last_insert_rowid;
+    result.last_insert_rowid = counters_.last_insert_rowid;
     Shown(session_, statement)
         .add(result, std::chrono::duration<double>(last_request_ - start).count());
   } else {
-    // The write has committed if only its result is too large.
-    const bool has_effect = outcome.code == "RESPONSE_TOO_LARGE" && !is_read(statement);
-    if (!was_in_transaction && !has_effect && gives_way(outcome, {&statement, 1})) return false;
+    // Unless it is enclosed, the write has committed if only its result is too large.
+    const bool has_run = outcome.code == "RESPONSE_TOO_LARGE" && !is_read(statement);
+    if (!was_in_transaction && (!has_run || is_enclosed) && gives_way(outcome, alone)) return false;
     session_.report_error(explain(outcome));
     if (stream_->state() == client::Stream::State::failed)
       session_.note("The transaction is over. Type ROLLBACK to go on.");
     if (was_in_transaction && !in_transaction() && outcome.kind != Outcome::Kind::unknown)
       session_.note("The transaction has been rolled back.");
+    if (has_run && is_enclosed) session_.note("The statement has been rolled back.");
   }
-  if (!lasts && !in_transaction()) stream_.reset();
+  if (!lasts && !in_transaction()) {
+    stream_.reset();
+    counters_ = {};
+  }
   return true;
 }
 
 bool Connection::run(const ScriptTransaction& transaction, bool commits) {
-  const Result<StreamSupport> support = open();
-  if (!support) return report(support.error());
-  if (*support != StreamSupport::full) return false;
   const std::span statements(transaction.statements);
-  if (const Status known = follow_foreign_keys(statements); !known) return report(known.error());
-  const client::Pragmas pragmas = stream_->pragmas();
-  const bool had_objects = has_objects();
-  client::Backoff backoff(call_options().timeout);
+  if (const Status ready = set_up(statements); !ready) return report(ready.error());
+  const client::Counters before = stream_->counters();
   std::vector<HeldResult> results;
-  Outcome outcome;
-  while (true) {
-    results.clear();
-    outcome = attempt(transaction, commits, results);
-    if (had_objects || outcome.kind != Outcome::Kind::no_effect) break;
-    // The next attempt must not see the PRAGMAs and counters that this one has left.
-    stream_->close(pragmas);
-    outcome.has_lost_objects = false;
-    const bool is_final =
-        outcome.reason == "operator" || outcome.reason == "limit" || outcome.code == "UNAVAILABLE";
-    if (is_final || !backoff.wait(session_.stop)) break;
-  }
-  last_request_ = SteadyClock::now();
-  // The rollback has dropped the objects that the transaction created.
-  if (!outcome && !had_objects && has_objects()) stream_->close(stream_->pragmas());
-  if (!outcome && commits && gives_way(outcome, statements)) return false;
+  Outcome outcome = run_whole(statements, commits, results);
+  follow_counters(before, statements.first(results.size()));
+  // A request that sets PRAGMA foreign_keys has only the rows of the queries at its end.
+  const bool would_drop_rows =
+      !outcome && has_own_foreign_keys() && !transaction.prints_only_at_end() &&
+      (outcome.code == "RESPONSE_TOO_LARGE" || std::ranges::any_of(statements, has_returning));
+  if (!outcome && commits && !would_drop_rows && gives_way(outcome, statements)) return false;
   for (const client::Statement& each : stream_->pragmas())
     if (each.pragma != "foreign_keys") client::set_pragma(session_.pragmas, each);
   if (!outcome && outcome.kind != Outcome::Kind::error) {
@@ -214,10 +268,41 @@ bool Connection::run(const ScriptTransaction& transaction, bool commits) {
   return true;
 }
 
-Outcome Connection::attempt(const ScriptTransaction& transaction, bool commits,
-                            std::vector<HeldResult>& results) {
-  const client::CallOptions options = call_options();
-  const std::span statements(transaction.statements);
+// Runs the statements as a transaction, again and again while that certainly has had no effect.
+Outcome Connection::run_whole(std::span<const client::Statement> statements, bool commits,
+                              std::vector<HeldResult>& results) {
+  const client::Pragmas pragmas = stream_->pragmas();
+  const bool had_objects = has_objects();
+  client::CallOptions options = call_options();
+  options.first_statements_max = kFirstRequestStatementsMax;
+  options.first_bytes_max = kFirstRequestBytesMax;
+  client::Backoff backoff(options.timeout);
+  Outcome outcome;
+  while (true) {
+    results.clear();
+    outcome = attempt(statements, commits, options, results);
+    // Smaller requests may fit the node's memory, and each has its own limit on results.
+    if (outcome.code == "REQUEST_TOO_LARGE" ||
+        (outcome.code == "RESPONSE_TOO_LARGE" && results.size() > 1)) {
+      options.first_bytes_max = 0;
+      if (std::exchange(options.first_statements_max, 0) != 0) continue;
+    }
+    if (had_objects || outcome.kind != Outcome::Kind::no_effect) break;
+    // The next attempt must not see the PRAGMAs and counters that this one has left.
+    stream_->close(pragmas);
+    outcome.has_lost_objects = false;
+    const bool is_final =
+        outcome.reason == "operator" || outcome.reason == "limit" || outcome.code == "UNAVAILABLE";
+    if (is_final || !backoff.wait(session_.stop)) break;
+  }
+  last_request_ = SteadyClock::now();
+  // The rollback has dropped the objects that the transaction created.
+  if (!outcome && !had_objects && has_objects()) stream_->close(stream_->pragmas());
+  return outcome;
+}
+
+Outcome Connection::attempt(std::span<const client::Statement> statements, bool commits,
+                            const client::CallOptions& options, std::vector<HeldResult>& results) {
   const bool writes = std::ranges::any_of(
       statements, [](const auto& each) { return each.kind == client::Statement::Kind::write; });
   // An exclusive transaction meets no conflict, and generates keys as SQLite does in every mode.
@@ -241,33 +326,35 @@ Outcome Connection::attempt(const ScriptTransaction& transaction, bool commits,
 
 // A stream has limits that a request lacks: the size of a result, the time of a transaction, and
 // space for a key. A request also explains a missing permission, and follows a proxy's redirect.
-bool Connection::gives_way(const Outcome& outcome, std::span<const client::Statement> statements) {
+bool Connection::gives_way(Outcome& outcome, std::span<const client::Statement> statements) {
+  const bool only_reads = std::ranges::all_of(statements, is_read);
   const bool is_limit_of_streams =
       is_one_of(outcome.code, {"response_too_large", "unauthorized", "sqlite_auth", "not_lockstep",
                                "leader_too_old", "tls_refused"}) ||
+      (outcome.code == "SQLITE_TOOBIG" && only_reads && has_objects()) ||
       (outcome.code == "TRANSACTION_TIMEOUT" && outcome.reason == "limit") ||
-      (outcome.code != "SQLITE_CONSTRAINT" && outcome.message.contains("no room to remember the"));
-  const bool only_reads = std::ranges::all_of(statements, is_read);
-  if (!is_limit_of_streams || outcome.kind == Outcome::Kind::unknown || has_objects() ||
-      outcome.has_lost_objects || needs_earlier_counters(statements) ||
-      (session_.is_query_only() && !only_reads) || !lasting_temp_names(statements).empty())
+      (outcome.code != "SQLITE_CONSTRAINT" && lacks_room_for_key(outcome.message));
+  if (!is_limit_of_streams || outcome.kind == Outcome::Kind::unknown || outcome.has_lost_objects ||
+      needs_earlier_counters(statements) || (session_.is_query_only() && !only_reads) ||
+      !lasting_temp_names(statements).empty())
     return false;
-  // The stream's counters will miss what the request writes.
-  if (!only_reads && outcome.code != "SQLITE_AUTH") stream_->close(stream_->pragmas());
-  return true;
+  const Result<TempObjects> objects = temp_objects();
+  if (!objects) outcome.message += ". Then " + objects.error().text;
+  return objects && !objects->may_be_used_by(statements);
 }
 
 // Returns the text of an error, and draws its consequences for the session.
 std::string Connection::explain(const Outcome& outcome) {
   was_unavailable_ = outcome.code == "UNAVAILABLE" || outcome.kind == Outcome::Kind::unknown;
+  if (outcome.kind == Outcome::Kind::unknown) knows_counters_ = false;
   std::string text = outcome.message;
   if (session_.settings.has_timeout && outcome.kind != Outcome::Kind::error &&
-      text.contains("timed out after")) {
+      outcome.met_silence) {
     if (outcome.kind == Outcome::Kind::cancelled) text += "; it was cancelled and had no effect";
     text += ". Raise -t, or leave it out";
   }
-  if ((outcome.code == "RESPONSE_TOO_LARGE" || text == "result too large") && has_objects())
-    text += ". A session with TEMP objects or attached databases has a limit of 64 MiB";
+  if ((outcome.code == "RESPONSE_TOO_LARGE" || outcome.code == "SQLITE_TOOBIG") && has_objects())
+    text += ". A statement that uses TEMP objects or attached databases has a limit of 64 MiB";
   if (outcome.has_lost_objects) {
     session_.has_lost_objects = true;
     text +=
@@ -288,6 +375,34 @@ Result<bool> Connection::has_object_for(const std::string& table) {
       call_options());
   if (!outcome) return fail(Errc::refused, explain(outcome));
   return is_found;
+}
+
+Result<TempObjects> Connection::temp_objects() {
+  TempObjects objects;
+  if (!has_objects()) return objects;
+  client::StatementResult found;
+  const Outcome outcome = stream_->run(
+      client::Statement(
+          "SELECT lower(name), type IN ('trigger', 'view') FROM sqlite_temp_master UNION "
+          "SELECT lower(name), 1 FROM pragma_database_list WHERE name NOT IN ('main', 'temp') "
+          "UNION "
+          "SELECT lower(name), 1 FROM pragma_table_list WHERE schema NOT IN ('main', 'temp') "
+          "AND name NOT GLOB 'sqlite_*'"),
+      [&](client::StatementResult&& result) { found = std::move(result); }, call_options());
+  last_request_ = SteadyClock::now();
+  if (!outcome) return fail(Errc::refused, explain(outcome));
+  for (client::Row row;;) {
+    TRY_ASSIGN(const bool has_row, found.rows.next(row));
+    if (!has_row) return objects;
+    objects.names.insert(row.front().bytes);
+    objects.has_more_than_tables = objects.has_more_than_tables || row.back().bytes != "0";
+  }
+}
+
+void Connection::remember(std::span<const client::Statement> statements) {
+  // SQLite ignores foreign_keys inside a transaction.
+  for (const client::Statement& each : statements)
+    if (each.is_setting() && each.pragma != "foreign_keys") remember(each);
 }
 
 void Connection::remember(const client::Statement& setting) {

@@ -8,9 +8,11 @@
 
 #include "base/utf8.h"
 #include "client/stream/system_tables.h"
+#include "shell/sql/committer.h"
 #include "shell/sql/requests.h"
 #include "shell/sql/temp_names.h"
 #include "shell/util/input_file.h"
+#include "shell/util/statement_text.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
@@ -29,40 +31,46 @@ std::string obstacle_in(std::string_view sql) {
 
 }  // namespace
 
-void Runner::run(const Statement& statement) {
-  const Kind kind = kind_of(statement.sql);
-  const bool open = transaction_.has_value();
-  const bool is_typed = session_.settings.interactive && session_.place.empty();
-  const std::vector<std::string_view> tokens = first_tokens(statement.sql);
-  const auto run_instead = [&](const std::string& sql) { run({sql, statement.line}); };
-  if (!is_typed && internal_tables_.replace(statement.sql, tokens, run_instead)) return;
-  if (!in_transaction() && tokens.size() > 3 && same_word(tokens[1], "defer_foreign_keys"))
+bool Runner::run(const SplitStatement& text) {
+  using enum client::Statement::Kind;
+  const std::vector<std::string_view> tokens = first_tokens(text.sql);
+  bool has_committed = false;
+  const auto run_instead = [&](const std::string& sql) { has_committed |= run({sql, text.line}); };
+  if (!is_typed() && internal_tables_.replace(text.sql, tokens, run_instead)) return has_committed;
+  client::Statement statement = prepared(text.sql);
+  // The node reports the syntax error, so the shell takes it for no more than a write.
+  if (statement.is_malformed) statement.kind = write;
+  const client::Statement::Kind kind = statement.kind;
+  const bool may_commit = kind == commit || (kind == write && statement.pragma.empty());
+  if (!in_transaction() && tokens.size() > 3 && statement.pragma == "defer_foreign_keys")
     session_.note(
         "Warning: PRAGMA defer_foreign_keys has no effect outside a transaction. Load an export "
         "that begins with it by .restore FILE.");
-  const bool begins = !open && (kind == Kind::begin || kind == Kind::savepoint);
-  const bool is_buffered = open || (begins && !is_typed);
-  if (const auto obstacle = is_buffered ? "" : obstacle_in(statement.sql); !obstacle.empty()) {
+  const bool open = transaction_.has_value();
+  const bool is_begin = kind == begin || kind == begin_deferred;
+  const bool begins = !open && (is_begin || kind == savepoint);
+  const bool ends = kind == commit || kind == rollback;
+  const bool is_buffered = open || (begins && !is_typed());
+  if (const auto obstacle = is_buffered ? "" : obstacle_in(text.sql); !obstacle.empty()) {
     session_.report_error(obstacle);
   } else if (connection_.in_transaction()) {
-    connection_.run(prepared(statement.sql));
+    connection_.run(statement);
   } else if (begins) {
-    begin(statement, kind, is_typed);
-  } else if (kind == Kind::commit && open) {
-    commit();
-  } else if (kind == Kind::rollback && open) {
-    roll_back();
-  } else if (kind == Kind::commit || kind == Kind::rollback) {
+    start(std::move(statement), text.line);
+  } else if (ends && open) {
+    end(kind == commit);
+  } else if (ends) {
     session_.report_error("no transaction is active; start one with BEGIN");
-  } else if (kind == Kind::begin) {
+  } else if (is_begin) {
     session_.report_error("cannot start a transaction within a transaction");
   } else if (open) {
-    keep(statement, kind);
-  } else if (kind == Kind::foreign_keys_on || kind == Kind::foreign_keys_off) {
-    connection_.remember(client::Statement(foreign_keys_pragma(kind == Kind::foreign_keys_on)));
+    keep(std::move(statement), text.line);
+  } else if (switches_foreign_keys(statement)) {
+    connection_.remember(client::Statement(foreign_keys_pragma(statement.turns_on)));
   } else {
-    run_alone(prepared(statement.sql));
+    run_alone(statement);
   }
+  return may_commit && !in_transaction();
 }
 
 client::Statement Runner::prepared(const std::string& sql) const {
@@ -86,23 +94,31 @@ bool Runner::wants_stream(std::span<const client::Statement> statements) const {
 }
 
 void Runner::run_alone(const client::Statement& statement) {
-  if (wants_stream({&statement, 1}) && connection_.run(statement)) return;
+  const bool tries_stream = wants_stream({&statement, 1});
+  if (tries_stream && connection_.run(statement)) return;
   if (creates_temp_object(statement.sql))
     return session_.report_error(
         "a TEMP object lasts for one request, so the next statement would not see it; create and "
         "use it between BEGIN and COMMIT");
   const std::uint64_t failures = session_.failures();
-  run_by_request(session_, statement);
-  if (session_.failures() == failures) remember_pragmas({&statement, 1});
+  const bool has_stream = tries_stream && session_.streams == StreamSupport::full;
+  run_by_request(session_, statement, has_stream ? &connection_ : nullptr);
+  if (session_.failures() == failures && statement.is_setting() && keeps_pragmas())
+    connection_.remember(statement);
 }
 
-void Runner::remember_pragmas(std::span<const client::Statement> statements) {
-  if (session_.settings.rqlite || session_.streams == StreamSupport::none) return;
-  for (const client::Statement& each : statements)
-    if (each.is_setting()) connection_.remember(each);
+bool Runner::keeps_pragmas() const {
+  return !session_.settings.rqlite && session_.streams != StreamSupport::none;
+}
+
+void Runner::release_output() {
+  if (transaction_) transaction_->order.clear();
+  if (const Status written = session_.output.release(); !written)
+    session_.report_failure(written.error());
 }
 
 void Runner::abandon() {
+  release_output();
   transaction_.reset();
   connection_.rollback();
 }
@@ -113,41 +129,51 @@ void Runner::read(const std::string& sql) {
   read_by_request(session_, query);
 }
 
-void Runner::begin(const Statement& statement, Kind kind, bool is_typed) {
-  if (is_typed && connection_.begin_typed(client::Statement(statement.sql))) {
+void Runner::start(client::Statement statement, std::uint64_t line) {
+  if (is_typed() && connection_.begin_typed(statement)) {
     if (in_transaction())
       session_.note(
           "From its first write until it ends, this transaction blocks all other writes.");
     return;
   }
-  transaction_.emplace();
-  if (is_typed)
+  transaction_.emplace().order = ResultOrder(session_.output);
+  if (is_typed())
     session_.note("Statements are buffered until COMMIT, and then run as one transaction.");
-  if (kind != Kind::savepoint) return;
-  keep(statement, kind);
-  transaction_->savepoints = {savepoint_of(statement.sql)};
+  if (statement.kind != client::Statement::Kind::savepoint) return;
+  std::string name = savepoint_of(statement.sql);
+  keep(std::move(statement), line);
+  transaction_->savepoints = {std::move(name)};
 }
 
-void Runner::keep(const Statement& statement, Kind kind) {
-  const std::string& sql = statement.sql;
-  transaction_->bytes += sql.size();
-  if (const std::string obstacle = obstacle_in(sql); !obstacle.empty()) spoil(obstacle);
-  if (transaction_->bytes > kTransactionBytesMax && !transaction_->is_spoilt)
+void Runner::keep(client::Statement statement, std::uint64_t line) {
+  ScriptTransaction& transaction = *transaction_;
+  transaction.bytes += statement.sql.size();
+  if (const std::string obstacle = obstacle_in(statement.sql); !obstacle.empty()) spoil(obstacle);
+  if (transaction.bytes > kTransactionBytesMax && !transaction.is_spoilt)
     spoil(
         "the transaction exceeds the request limit of 256 MiB; split it, or use .restore for a "
         "dump");
-  if (!transaction_->is_spoilt) {
-    transaction_->statements.push_back(prepared(sql));
-    transaction_->lines.push_back(statement.line);
-    transaction_->places.push_back(session_.place);
+  const bool is_last = follow_savepoints(statement);
+  if (!is_last) transaction.order.note_statement(session_.output);
+  if (!transaction.is_spoilt) {
+    const std::size_t index = transaction.statements.size();
+    if (transaction.add(std::move(statement), line, session_.place) && !is_typed())
+      transaction.order.reserve(session_, index);
   }
+  if (is_last) end(true);
+}
+
+// Returns true if the statement releases the savepoint that has begun the transaction.
+bool Runner::follow_savepoints(const client::Statement& statement) {
+  using enum client::Statement::Kind;
   std::vector<std::string>& open = transaction_->savepoints;
-  if (open.empty()) return;
-  if (kind == Kind::savepoint) open.push_back(savepoint_of(sql));
-  if (kind != Kind::release && kind != Kind::rollback_to) return;
-  const auto named = std::find(open.rbegin(), open.rend(), savepoint_of(sql));
-  if (named != open.rend()) open.erase(named.base() - (kind == Kind::release ? 1 : 0), open.end());
-  if (open.empty()) commit();
+  if (open.empty()) return false;
+  if (statement.kind == savepoint) open.push_back(savepoint_of(statement.sql));
+  if (statement.kind != release && statement.kind != rollback_to) return false;
+  const auto named = std::find(open.rbegin(), open.rend(), savepoint_of(statement.sql));
+  if (named != open.rend())
+    open.erase(named.base() - (statement.kind == release ? 1 : 0), open.end());
+  return open.empty();
 }
 
 void Runner::miss_statements() {
@@ -176,26 +202,58 @@ void Runner::spoil(std::string_view why) {
   session_.report_error(why);
 }
 
-void Runner::commit() {
-  ScriptTransaction transaction = *std::exchange(transaction_, std::nullopt);
+void Runner::end(bool commits) {
+  if (transaction_->order.is_captured(session_.output)) release_output();
+  const ScriptTransaction transaction = *std::exchange(transaction_, std::nullopt);
+  if (commits) {
+    commit(transaction);
+  } else {
+    roll_back(transaction);
+  }
+  release_output();
+}
+
+// Returns whether the transaction runs with a stream.
+Result<bool> Runner::prepare(const ScriptTransaction& transaction) {
+  if (!wants_stream(transaction.statements)) return false;
+  return connection_.prepare(transaction.statements);
+}
+
+void Runner::commit(const ScriptTransaction& transaction) {
   if (transaction.is_spoilt)
     return session_.report_error(
         "the transaction was discarded because of an earlier error; nothing was changed");
-  std::vector<client::Statement>& statements = transaction.statements;
+  const std::span statements(transaction.statements);
   if (statements.empty()) return;
   const std::uint64_t failures = session_.failures();
-  if (std::ranges::any_of(statements, fills_internal_table, &client::Statement::sql)) {
-    if (const Status loaded = load_dump(transaction); !loaded)
-      session_.report_failure(loaded.error());
-  } else if (wants_stream(statements) && connection_.run(transaction, true)) {
+  const bool is_dump =
+      std::ranges::any_of(statements, fills_internal_table, &client::Statement::sql);
+  const Result<bool> has_stream = is_dump ? false : prepare(transaction);
+  if (!has_stream) return session_.report_failure(has_stream.error());
+  if (*has_stream) {
+    const Result<TempObjects> objects = connection_.temp_objects();
+    if (!objects) return session_.report_failure(objects.error());
+    warn_of_earlier_tables(transaction, *objects);
+    Committer(session_, connection_, transaction, *objects).run();
     if (session_.failures() != failures) stop_if_tables_are_exposed(statements);
     return;
-  } else {
-    commit_by_request(session_, transaction);
   }
-  // SQLite ignores this PRAGMA inside a transaction.
-  std::erase_if(statements, [](const auto& each) { return each.pragma == "foreign_keys"; });
-  if (session_.failures() == failures) remember_pragmas(statements);
+  if (!is_dump) {
+    commit_by_request(session_, transaction);
+  } else if (const Status loaded = load_dump(transaction); !loaded) {
+    session_.report_failure(loaded.error());
+  }
+  if (session_.failures() == failures && keeps_pragmas()) connection_.remember(statements);
+}
+
+// A script for release 0.5.0 expects each of its transactions to begin without TEMP tables.
+void Runner::warn_of_earlier_tables(const ScriptTransaction& transaction,
+                                    const TempObjects& objects) {
+  for (const std::string& name : objects.found_by(transaction.statements))
+    if (reported_tables_.insert(name).second)
+      session_.note("Warning: the TEMP table " + quoted_name(name) +
+                    " exists from before this transaction, so IF NOT EXISTS keeps its rows. To "
+                    "begin with an empty table, drop it first.");
 }
 
 Status Runner::load_dump(const ScriptTransaction& transaction) {
@@ -225,13 +283,14 @@ void Runner::stop_if_tables_are_exposed(std::span<const client::Statement> faile
 }
 
 // The transaction runs only if it would print rows or set a PRAGMA, as a trial run does.
-void Runner::roll_back() {
-  const ScriptTransaction transaction = *std::exchange(transaction_, std::nullopt);
+void Runner::roll_back(const ScriptTransaction& transaction) {
   const bool leaves_a_trace = std::ranges::any_of(transaction.statements, [](const auto& each) {
-    return is_read(each) || each.is_setting() || has_returning(each.sql);
+    return is_read(each) || each.is_setting() || has_returning(each);
   });
-  if (leaves_a_trace && !transaction.is_spoilt && wants_stream(transaction.statements))
-    connection_.run(transaction, false);
+  if (!leaves_a_trace || transaction.is_spoilt) return;
+  const Result<bool> has_stream = prepare(transaction);
+  if (!has_stream) return session_.report_failure(has_stream.error());
+  if (*has_stream) connection_.run(transaction, false);
 }
 
 void Runner::finish() {

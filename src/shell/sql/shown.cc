@@ -10,8 +10,10 @@
 namespace lockstep::shell {
 
 void Shown::begin_rows(const Json& columns) {
-  if (silent_ > 0) return;
-  printer_ = make_row_printer(session_.settings.look, session_.output);
+  slot_ = order_ != nullptr ? order_->find(count_) : nullptr;
+  if (order_ != nullptr) session_.output.go_to(slot_ != nullptr ? slot_->place : SIZE_MAX);
+  printer_ =
+      make_row_printer(slot_ != nullptr ? slot_->look : session_.settings.look, session_.output);
   printer_->begin(columns);
 }
 
@@ -21,10 +23,7 @@ void Shown::row(const Json& cells) {
 
 Status Shown::statement(const Json& result) {
   const std::string_view error = result.text_of("error");
-  if (silent_ > 0) {
-    --silent_;
-    if (!error.empty()) return fail(Errc::refused, std::string(error));
-  } else if (!error.empty()) {
+  if (!error.empty()) {
     add_error(error);
   } else {
     end_statement(client::integer_of(result.text_of("rows_affected")).value_or(0),
@@ -57,7 +56,8 @@ Status Shown::add_rows(client::StatementResult& result) {
       if (i == textual.size())
         textual.push_back(type.empty() ? values[i].type != integer && values[i].type != real
                                        : is_textual(type));
-      cells.items[i] = cell_of(std::move(values[i]), textual[i], session_.settings.blob_array);
+      cells.items[i] = cell_of(std::move(values[i]), textual[i],
+                               wants_blob_arrays(session_.settings.blob_array));
     }
     row(cells);
   }
@@ -66,13 +66,15 @@ Status Shown::add_rows(client::StatementResult& result) {
 
 void Shown::add_error(std::string_view message) {
   if (const auto printer = std::move(printer_)) printer->end();
-  has_failed_ = true;
+  has_failed_ = !has_committed_;
   const std::string place = session_.place;
   if (count_ < places_.size()) session_.place = places_[count_];
   ++count_;
   const bool is_summary = !places_.empty() && session_.foreign_keys().has_value();
-  session_.report_error(std::string(message) +
-                        (is_summary ? "; the transaction was rolled back" : ""));
+  const char* const summary = has_committed_ ? "; the transaction has committed nevertheless"
+                              : is_summary   ? "; the transaction was rolled back"
+                                             : "";
+  session_.report_error(std::string(message) + summary);
   session_.place = place;
 }
 
@@ -91,20 +93,22 @@ void Shown::end_statement(std::int64_t changes, std::int64_t rowid, double secon
   const std::string time = settings.timer ? " (" + std::to_string(seconds) + " sec)" : "";
   if (printer) {
     if (settings.timer)
-      session_.output.write("Run Time: " + std::to_string(seconds) + " seconds\n");
+      session_.output.write_status("Run Time: " + std::to_string(seconds) + " seconds\n");
   } else if (!counts) {
-    session_.output.write("OK" + time + '\n');
+    session_.output.write_status("OK" + time + '\n');
   } else {
     say_changed(changes, time);
-    if (settings.changes) session_.output.write("last insert ID: " + std::to_string(rowid) + '\n');
+    if (settings.changes)
+      session_.output.write_status("last insert ID: " + std::to_string(rowid) + '\n');
   }
 }
 
 // Scripts may rely on the other wording after PRAGMA foreign_keys.
 void Shown::end_transaction() {
+  session_.output.go_to(SIZE_MAX);
   if (session_.foreign_keys().has_value()) {
     if (!has_failed_)
-      session_.output.write(counted(statements_.size(), "statement") + " executed\n");
+      session_.output.write_status(counted(statements_.size(), "statement") + " executed\n");
   } else if (has_failed_) {
     session_.report_error((count_ > statements_.size()
                                ? "COMMIT"
@@ -118,8 +122,8 @@ void Shown::end_transaction() {
 
 void Shown::say_changed(std::int64_t rows, const std::string& time) {
   const bool one = rows == 1 || (rows == 0 && session_.settings.rqlite);
-  session_.output.write(std::to_string(rows) + (one ? " row" : " rows") + " affected" + time +
-                        '\n');
+  session_.output.write_status(std::to_string(rows) + (one ? " row" : " rows") + " affected" +
+                               time + '\n');
 }
 
 }  // namespace lockstep::shell

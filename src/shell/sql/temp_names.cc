@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/text/sql_tokens.h"
-#include "shell/util/kind.h"
+#include "shell/util/statement_text.h"
 
 namespace lockstep::shell {
 namespace {
@@ -41,6 +41,41 @@ std::set<std::string> lasting_temp_names(std::span<const client::Statement> stat
     }
   }
   return lasting;
+}
+
+bool TempObjects::may_be_used_by(std::span<const client::Statement> statements) const {
+  return !names.empty() && std::ranges::any_of(statements, [this](const client::Statement& each) {
+    if (has_more_than_tables && each.kind != client::Statement::Kind::read) return true;
+    if (is_one_of(each.pragma, {"database_list", "table_list", "integrity_check", "quick_check"}))
+      return true;
+    std::string_view sql = each.sql;
+    for (auto token = next_token(sql); !token.empty(); token = next_token(sql)) {
+      const std::string name = bare_name(token);
+      if (names.contains(name) || name.starts_with("sqlite_temp_") || name.starts_with("pragma_"))
+        return true;
+      // A column may be called temp.
+      if (std::string_view rest = sql; name == "temp" && next_token(rest) == ".") return true;
+    }
+    return false;
+  });
+}
+
+std::set<std::string> TempObjects::found_by(std::span<const client::Statement> statements) const {
+  std::set<std::string> found;
+  std::set<std::string> renewed;
+  for (const client::Statement& each : statements) {
+    if (!each.creates_objects && !each.drops_objects) continue;
+    const std::string name = object_name(each.sql);
+    if (each.drops_objects) renewed.insert(name);
+    const auto tokens = first_tokens(each.sql);
+    const auto is_if = [](auto word, auto next) {
+      return is_keyword(word, "table") && is_keyword(next, "if");
+    };
+    if (names.contains(name) && !renewed.contains(name) &&
+        std::ranges::adjacent_find(tokens, is_if) != tokens.end())
+      found.insert(name);
+  }
+  return found;
 }
 
 }  // namespace lockstep::shell
