@@ -1,20 +1,19 @@
-// What is typed or read by the shell: any bytes are cut into the same statements, and the same
-// records of CSV, in whatever pieces they come, and nothing is lost or made up.
+// What is typed or read by the shell: any statement can be classified, and any bytes are cut into
+// the same records of CSV, in whatever pieces they come. fuzz_scanner covers the SQL splitter.
 #include <algorithm>
 #include <clocale>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/check.h"
 #include "base/sqlite_tables.h"
+#include "base/text/sql_splitter.h"
 #include "client/stream/statement.h"
 #include "shell/commands/commands.h"
 #include "shell/completion.h"
 #include "shell/util/csv.h"
-#include "shell/util/splitter.h"
 #include "shell/util/statement_text.h"
 #include "shell/util/text.h"
 
@@ -24,18 +23,6 @@ namespace {
 
 // As the shell's main.
 const char* const kLocale = std::setlocale(LC_CTYPE, "C.UTF-8");
-
-std::vector<shell::Statement> split(std::string_view text, std::size_t step) {
-  shell::Splitter splitter;
-  std::vector<shell::Statement> found;
-  for (std::size_t at = 0; at < text.size(); at += step) {
-    splitter.add(text.substr(at, step));
-    while (auto statement = splitter.next()) found.push_back(*std::move(statement));
-  }
-  if (auto statement = splitter.rest()) found.push_back(*std::move(statement));
-  CHECK(!splitter.is_inside());
-  return found;
-}
 
 std::string records(std::string_view text, std::size_t step) {
   shell::CsvReader reader;
@@ -62,21 +49,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (size == 0) return 0;
   const std::size_t step = 1 + data[0] % 16;
   const std::string_view text(reinterpret_cast<const char*>(data) + 1, size - 1);
-  const auto whole = split(text, text.size() + 1);
-  const auto pieces = split(text, step);
-  CHECK(whole.size() == pieces.size());
-  std::size_t at = 0;
-  for (std::size_t i = 0; i < whole.size(); ++i) {
-    CHECK(whole[i].sql == pieces[i].sql);
-    CHECK(whole[i].line == pieces[i].line);
-    CHECK(!whole[i].sql.empty());
-    // In order, and on the line that it says.
-    const std::size_t found = text.find(whole[i].sql, at);
-    CHECK(found != std::string_view::npos);
-    at = found + whole[i].sql.size();
-    CHECK(whole[i].line <= 1U + static_cast<std::size_t>(std::ranges::count(text, '\n')));
-    (void)shell::switches_foreign_keys(lockstep::client::Statement(whole[i].sql));
-    (void)shell::names_current_time(shell::terminable(whole[i].sql));
+  lockstep::SqlSplitter splitter;
+  splitter.add(text);
+  for (auto each = splitter.next(); each || (each = splitter.rest()); each = splitter.next()) {
+    (void)shell::switches_foreign_keys(lockstep::client::Statement(each->sql));
+    (void)shell::names_current_time(shell::terminable(each->sql));
   }
   CHECK(records(text, text.size() + 1) == records(text, step));
   (void)shell::detect_dialect(text, true, {});

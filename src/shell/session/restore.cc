@@ -13,13 +13,13 @@
 
 #include "base/sqlite_tables.h"
 #include "base/text/encrypted_file.h"
+#include "base/text/sql_splitter.h"
 #include "base/text/sql_tokens.h"
 #include "base/utf8.h"
 #include "shell/output/progress.h"
 #include "shell/session/session.h"
 #include "shell/util/input_file.h"
 #include "shell/util/side_files.h"
-#include "shell/util/splitter.h"
 #include "shell/util/statement_text.h"
 #include "shell/util/text.h"
 
@@ -87,7 +87,7 @@ class DumpCheck {
     return {};
   }
 
-  void see(const Statement& statement) {
+  void see(const SplitStatement& statement) {
     using Kind = client::Statement::Kind;
     // Most of a dump is INSERTs, which would take long to classify.
     if (std::string_view sql = statement.sql; is_keyword(next_token(sql), "insert")) {
@@ -106,7 +106,7 @@ class DumpCheck {
     rolled_back_ = kind == Kind::rollback;
   }
 
-  Splitter splitter_;
+  SqlSplitter splitter_;
   std::string pending_;
   std::uint64_t line_ = 1;
   std::uint64_t begin_line_ = 0;  // The line of the open transaction's BEGIN, or 0.
