@@ -122,7 +122,9 @@ Verdict download(Database& database, BackupFile& file) {
       verdict = download_once(database.cluster, target, file);
     if (verdict.code != SQLITE_ERROR) break;
   }
-  if (!verdict.is_ok()) verdict.message.insert(0, "cannot back up the Lockstep cluster: ");
+  if (verdict.is_ok()) return verdict;
+  verdict.message.insert(0, "cannot back up the Lockstep cluster: ");
+  verdict.is_from_cluster = true;
   return verdict;
 }
 

@@ -219,9 +219,9 @@ void Caller::abandon() {
     } else if (state.in_transaction) {
       abandoned_verdict_ = {SQLITE_INTERRUPT};
     } else {
-      abandoned_verdict_ = {SQLITE_ERROR,
-                            "the statement took effect, but its result was lost, because the "
-                            "connection was used during a signal, busy or progress handler"};
+      abandoned_verdict_ = lost_result_error(
+          "the statement took effect, but its result was lost, because the "
+          "connection was used during a signal, busy or progress handler");
     }
   }
   publish(session_->discard_response(was_in_transaction));

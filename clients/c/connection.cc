@@ -89,7 +89,7 @@ int Connection::make_statement(std::string_view sql, Statement::Use use,
                                const Response* description, sqlite3_stmt*& handle) {
   const std::string text(sql);
   auto remote = translate(text, filename(), is_read_only_);
-  if (!remote) return report({SQLITE_ERROR, remote.error().text});
+  if (!remote) return report(cluster_error(remote.error().text));
   sqlite3_stmt* made = nullptr;
   if (const int code = shim_make_statement(db_, text.c_str(), controls_transaction(*remote), &made);
       code != SQLITE_OK)
@@ -114,19 +114,18 @@ int Connection::forget(sqlite3_stmt* handle) {
 
 Verdict Connection::obstacle(const client::Statement& statement) {
   if (const char* const hook = shim_callbacks(db_).hook)
-    return {SQLITE_ERROR,
-            "a Lockstep cluster cannot call the hook that this program has set with " +
-                std::string(hook) +
-                "(). Remove the hook, and use triggers or the cluster's change feed"};
+    return cluster_error("a Lockstep cluster cannot call the hook that this program has set with " +
+                         std::string(hook) +
+                         "(). Remove the hook, and use triggers or the cluster's change feed");
   if (has_authorizer && !database_.settings.ignores_authorizer)
-    return {SQLITE_ERROR,
-            "a Lockstep cluster cannot call this program's authorizer. Remove it, or add the "
-            "option ignore_authorizer after the addresses if it only guards files, as PHP's does"};
+    return cluster_error(
+        "a Lockstep cluster cannot call this program's authorizer. Remove it, or add the "
+        "option ignore_authorizer after the addresses if it only guards files, as PHP's does");
   if (Verdict checked = check_options(db_, statement); !checked.is_ok()) return checked;
   if (std::exchange(has_set_rowid, false))
-    return {SQLITE_ERROR,
-            "the statement did not run, because sqlite3_set_last_insert_rowid() has no effect on a "
-            "Lockstep cluster. Use RETURNING or sqlite3_changes()"};
+    return cluster_error(
+        "the statement did not run, because sqlite3_set_last_insert_rowid() has no effect on a "
+        "Lockstep cluster. Use RETURNING or sqlite3_changes()");
   return {};
 }
 

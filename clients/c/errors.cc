@@ -1,5 +1,7 @@
 #include "errors.h"
 
+#include <utility>
+
 namespace lockstep::library {
 namespace {
 
@@ -16,6 +18,16 @@ int code_of_refusal(const client::Outcome& outcome) {
 
 }  // namespace
 
+Verdict cluster_error(std::string message) {
+  return {.code = SQLITE_ERROR, .message = std::move(message), .is_from_cluster = true};
+}
+
+Verdict lost_result_error(std::string message) {
+  Verdict verdict = cluster_error(std::move(message));
+  verdict.has_committed = true;
+  return verdict;
+}
+
 Verdict verdict_of(const client::Outcome& outcome, bool in_transaction) {
   using enum client::Outcome::Kind;
   if (outcome.kind == success) return {};
@@ -27,14 +39,18 @@ Verdict verdict_of(const client::Outcome& outcome, bool in_transaction) {
                 (outcome.has_lost_objects
                      ? ". The connection also lost its TEMP objects; create them again"
                      : "")};
+  if (outcome.has_committed()) return lost_result_error(outcome.message);
   // The loss is reported once, and a program would repeat a busy statement without a look.
-  if (outcome.has_lost_objects) return {SQLITE_ERROR, outcome.message};
+  if (outcome.has_lost_objects) return cluster_error(outcome.message);
   if (outcome.kind == cancelled) return {SQLITE_INTERRUPT};
   if (outcome.kind == error && outcome.code == "UNAUTHORIZED")
     return {SQLITE_AUTH, outcome.message +
                              ". Check the option user=NAME after the addresses, and the "
                              "environment variable LOCKSTEP_PASSWORD"};
-  if (outcome.kind == error) return {code_of_refusal(outcome), outcome.message};
+  if (outcome.kind == error)
+    return {.code = code_of_refusal(outcome),
+            .message = outcome.message,
+            .is_from_cluster = !outcome.is_from_sqlite};
   // Frameworks recognise a retryable error by these words.
   const std::string locked = "database is locked";
   return {in_transaction ? SQLITE_BUSY_SNAPSHOT : SQLITE_BUSY,

@@ -121,14 +121,13 @@ Verdict MarkerWatch::write_marker(client::Marker::Drops drops) {
 Verdict MarkerWatch::refusal_of_drop(const std::string& table) const {
   const std::string note = database_.settings.is_disposable ? "" : marker_.note_against_drops();
   if (note.empty()) return {};
-  return {
-      SQLITE_ERROR,
+  return cluster_error(
       "DROP TABLE is refused, because the table " + json_string(table) +
-          " has rows, and a set-up may have taken the database for a new one: " + marker_.path() +
-          " was missing, or a program tried to read it, while its Lockstep "
-          "cluster had tables. No other statement was refused, so check the indexes, triggers and "
-          "views. If the table should be dropped, delete the file " +
-          note + ", and run the statement again"};
+      " has rows, and a set-up may have taken the database for a new one: " + marker_.path() +
+      " was missing, or a program tried to read it, while its Lockstep "
+      "cluster had tables. No other statement was refused, so check the indexes, triggers and "
+      "views. If the table should be dropped, delete the file " +
+      note + ", and run the statement again");
 }
 
 client::ClusterTables MarkerWatch::cluster_tables() const {

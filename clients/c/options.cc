@@ -43,9 +43,9 @@ Verdict check_attach(sqlite3* db) {
     return {SQLITE_ERROR, "too many attached databases - max 0"};
 #ifdef SQLITE_DBCONFIG_ENABLE_ATTACH_WRITE
   if (!is_option_on(db, SQLITE_DBCONFIG_ENABLE_ATTACH_WRITE))
-    return {SQLITE_ERROR,
-            "a Lockstep cluster cannot attach a database for reading only. Turn "
-            "SQLITE_DBCONFIG_ENABLE_ATTACH_WRITE on again"};
+    return cluster_error(
+        "a Lockstep cluster cannot attach a database for reading only. Turn "
+        "SQLITE_DBCONFIG_ENABLE_ATTACH_WRITE on again");
 #endif
   return {};
 }
@@ -71,13 +71,13 @@ Verdict check_text(sqlite3* db, std::string_view sql, bool has_parser_limit) {
 Verdict check_options(sqlite3* db, const client::Statement& statement) {
   if (!is_option_on(db, SQLITE_DBCONFIG_ENABLE_TRIGGER) ||
       !is_option_on(db, SQLITE_DBCONFIG_ENABLE_VIEW))
-    return {SQLITE_ERROR,
-            "a Lockstep cluster cannot disable triggers or views for a connection. Enable them "
-            "again, and drop those that must not run"};
+    return cluster_error(
+        "a Lockstep cluster cannot disable triggers or views for a connection. Enable them "
+        "again, and drop those that must not run");
   if (is_option_on(db, SQLITE_DBCONFIG_RESET_DATABASE))
-    return {SQLITE_ERROR,
-            "SQLITE_DBCONFIG_RESET_DATABASE does not empty a Lockstep cluster. Turn it off, and "
-            "drop the tables"};
+    return cluster_error(
+        "SQLITE_DBCONFIG_RESET_DATABASE does not empty a Lockstep cluster. Turn it off, and "
+        "drop the tables");
   return starts_with_one_of(statement.sql, {"attach"}) ? check_attach(db) : Verdict{};
 }
 

@@ -59,9 +59,9 @@ Verdict refuse_name(const std::string& user, const Name& name) {
                                   : "the " + name.kind + ' ' + name.text +
                                         ", which this program has defined, but a Lockstep cluster "
                                         "would use its own. Remove the definition";
-  return {SQLITE_ERROR, user + " uses " + problem +
-                            ", or accept the cluster's results with the option server_functions=" +
-                            name.text + " after the addresses"};
+  return cluster_error(user + " uses " + problem +
+                       ", or accept the cluster's results with the option server_functions=" +
+                       name.text + " after the addresses");
 }
 
 Verdict check_schema(const ClusterNames& known, const Names& own) {
@@ -90,6 +90,7 @@ void explain_missing_name(const Names& own, Verdict& verdict) {
     verdict.message +=
         ". The statement runs on a Lockstep cluster, which cannot call this program's " +
         name.kind + ". Do that work outside SQL, or load an extension into the nodes";
+    verdict.is_from_cluster = true;
     return;
   }
 }

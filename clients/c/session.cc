@@ -128,7 +128,7 @@ Verdict Session::send_all(std::span<const client::Statement> statements,
   if (outcome.has_lost_objects) objects_.note_loss();
   const bool is_unknown = outcome.kind == client::Outcome::Kind::unknown;
   if (is_unknown) warn(outcome.message);
-  if (verdict.code == SQLITE_BUSY && outcome.message.contains("This process uses cluster"))
+  if (verdict.code == SQLITE_BUSY && outcome.met_other_cluster)
     verdict = {SQLITE_CANTOPEN, outcome.message};
   if (stream_.state() == client::Stream::State::open) return verdict;
   // Only a constraint with ON CONFLICT ROLLBACK ends a transaction as the program has asked.

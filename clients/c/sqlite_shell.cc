@@ -33,7 +33,7 @@ ShellState& shell_state() {
 bool is_failure_of_cluster(const Verdict& verdict) {
   switch (verdict.code & 0xff) {
     case SQLITE_ERROR:
-      return verdict.message.contains("Lockstep") || verdict.message.contains(" lost");
+      return verdict.is_from_cluster;
     case SQLITE_CONSTRAINT:
     case SQLITE_INTERRUPT:
     case SQLITE_MISMATCH:

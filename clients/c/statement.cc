@@ -80,7 +80,7 @@ bool Statement::has_rolled_back() {
     return was_in_transaction_ && (kind == rollback || kind == begin || kind == begin_deferred);
   if (was_in_transaction_) return !caller.in_transaction();
   // A write that fails outside a transaction rolls its own back, unless it fails with OR FAIL.
-  if (kind != write || verdict_.message.contains("its result was lost")) return false;
+  if (kind != write || verdict_.has_committed) return false;
   const int primary = verdict_.code & 0xff;
   if (primary == SQLITE_CONSTRAINT) {
     const bool can_keep_rows =
@@ -102,9 +102,9 @@ bool Statement::send() {
   for (int i = 0; i < sqlite3_bind_parameter_count(handle_); ++i) {
     const std::optional<client::Value> value = value_of(shim_argument(handle_, i));
     if (!value) {
-      verdict_ = {SQLITE_ERROR, "argument " + std::to_string(i + 1) +
-                                    " is a pointer, which cannot be sent to a Lockstep cluster. "
-                                    "Pass a list as JSON, and read it with json_each()"};
+      verdict_ = cluster_error("argument " + std::to_string(i + 1) +
+                               " is a pointer, which cannot be sent to a Lockstep cluster. "
+                               "Pass a list as JSON, and read it with json_each()");
       return false;
     }
     request.has_zone_argument = request.has_zone_argument || is_zone_modifier(value->bytes);
@@ -151,8 +151,8 @@ int Statement::next_row() {
   }
   verdict_ = {code, has_row ? sqlite3_errstr(code) : has_row.error().text};
   if (remote_.changes_rows)
-    verdict_ = {SQLITE_ERROR,
-                "the statement took effect, but its result was lost: " + verdict_.message};
+    verdict_ = lost_result_error("the statement took effect, but its result was lost: " +
+                                 verdict_.message);
   return report_end();
 }
 
@@ -198,7 +198,7 @@ int Statement::explain(int mode) {
                               connection_.is_read_only())) {
     remote_ = *std::move(remote);
   } else {
-    return connection_.report({SQLITE_ERROR, remote.error().text});
+    return connection_.report(cluster_error(remote.error().text));
   }
   shim_set_kind(handle_, sqlite3_stmt_readonly(handle_) != 0, mode);
   set_columns({});

@@ -43,10 +43,9 @@ namespace {
 constexpr std::size_t kHeadWordsMax = 4100;
 
 Response refusal_for(const TempObjects::Object& lost, const std::string& danger) {
-  return {{SQLITE_ERROR, "the statement did not run, because the connection has lost its TEMP " +
-                             lost.type + ' ' + json_string(lost.name) + ", " + danger +
-                             ". Create the " + lost.type +
-                             " again, drop it, or open a new connection"}};
+  return {cluster_error("the statement did not run, because the connection has lost its TEMP " +
+                        lost.type + ' ' + json_string(lost.name) + ", " + danger + ". Create the " +
+                        lost.type + " again, drop it, or open a new connection")};
 }
 
 client::Statement main_table_query(const std::string& name) {

@@ -127,11 +127,13 @@ Answer read_answer(const Exchange& exchange) {
   }
   if (response.status == 200) {
     read_body(response.body, answer);
-    return answer;
+  } else {
+    answer.error = response.body;
+    if (effect_of_status(response.status, response.body) == ErrorEffect::none)
+      answer.outcome = check::Outcome::fail;
   }
-  answer.error = response.body;
-  if (effect_of_status(response.status, response.body) == ErrorEffect::none)
-    answer.outcome = check::Outcome::fail;
+  // A client may believe the text or the header, so the oracles hold the server to both promises.
+  if (effect_of_header(response) == ErrorEffect::none) answer.outcome = check::Outcome::fail;
   return answer;
 }
 

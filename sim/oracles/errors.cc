@@ -60,6 +60,15 @@ constexpr auto kHranaErrors = std::to_array<HranaErrorRow>({
 
 }  // namespace
 
+std::optional<ErrorEffect> effect_of_header(const api::Response& response) {
+  for (const auto& [name, value] : response.headers) {
+    if (name != "X-Lockstep-Outcome") continue;
+    if (value == "none") return ErrorEffect::none;
+    return value == "executed" ? ErrorEffect::executed : ErrorEffect::unknown;
+  }
+  return std::nullopt;
+}
+
 std::optional<ErrorEffect> effect_of_status(unsigned status, std::string_view body) {
   for (const auto& [known, effect] : kErrorStatuses)
     if (known == status) return body.contains(kUndecidedPhrase) ? ErrorEffect::unknown : effect;

@@ -8,6 +8,8 @@
 #include <optional>
 #include <string_view>
 
+#include "api/http/message.h"
+
 namespace lockstep::sim {
 
 enum class ErrorEffect : std::uint8_t {
@@ -15,6 +17,9 @@ enum class ErrorEffect : std::uint8_t {
   unknown,   // The request may have committed, or may still do so.
   executed,  // All or a part of it has taken effect.
 };
+
+// What the header X-Lockstep-Outcome promises, on any route. Returns nullopt without the header.
+std::optional<ErrorEffect> effect_of_header(const api::Response& response);
 
 // The next three are for /db/execute, /db/query and /db/request.
 // Returns nullopt if the manual does not give this error status.

@@ -19,6 +19,7 @@
 #include "api/request/audit.h"
 #include "api/request/context.h"
 #include "api/request/identity.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/request_note.h"
 #include "api/request/routes.h"
@@ -34,6 +35,12 @@ namespace {
 
 using namespace std::string_view_literals;
 
+// Hrana's errors get their outcome from their code.
+bool reports_outcome(const Route& route) {
+  return (is_sql(route) && !is_hrana(route)) || route.serve == serve_load ||
+         route.serve == serve_boot;
+}
+
 // Counts the answer, also one that nobody gave, and adds the headers that every one carries.
 Responder for_client(Context& context, const Destination& destination, const Request& request,
                      Responder&& responder) {
@@ -47,10 +54,14 @@ Responder for_client(Context& context, const Destination& destination, const Req
                                                      : context.common_headers;
   return Responder(
       [common = std::move(common), counters = context.options.counters, &clock = context.clock,
-       route = number_of(route), began = context.clock.now(), note = std::move(note),
+       runs_writes = route != nullptr && reports_outcome(*route),
+       has_origin = !context.options.http_allow_origin.empty(), route = number_of(route),
+       began = context.clock.now(), note = std::move(note),
        inner = std::move(responder)](Response&& response) mutable {
         const Duration took = clock.now() - began;
         counters->answered(route, response.status, took);
+        if (runs_writes) complete_outcome(response);
+        if (has_origin) expose_outcome(response);
         if (note) note->finish(response, took);
         if (!response.common) response.common = std::move(common);
         inner.answer(std::move(response));
@@ -139,10 +150,10 @@ void admit(Context& context, const Route& route, ExchangePtr exchange) {
           context.options.turns->at(context.clock.now() + std::chrono::hours(24),
                                     [kept = asked->memory] {});
         if (asked->memory) return enter(context, route, std::move(asked));
-        asked->responder.answer(text_response(503, "server busy: the request needs " +
-                                                       std::to_string((bytes >> 20) + 1) +
-                                                       " MiB, more than is free in the leader's "
-                                                       "memory budget (-max-memory); retry later"));
+        asked->responder.answer(refusal_response("server busy: the request needs " +
+                                                 std::to_string((bytes >> 20) + 1) +
+                                                 " MiB, more than is free in the leader's "
+                                                 "memory budget (-max-memory); retry later"));
       });
 }
 
@@ -319,7 +330,8 @@ Responder& Responder::operator=(Responder&& other) noexcept {
 }
 
 void Responder::abandon() {
-  Response response = text_response(503, "request abandoned; it may or may not take effect");
+  Response response = with_outcome(
+      text_response(503, "request abandoned; it may or may not take effect"), {Effect::unknown});
   response.is_broken = true;
   sink_(std::move(response));
 }

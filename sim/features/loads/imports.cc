@@ -80,7 +80,9 @@ LoadOutcome outcome_of_load(const Exchange& exchange, bool is_boot) {
   if (exchange.fate != Fate::answered) return LoadOutcome::unknown;
   const api::Response& response = exchange.response;
   // /boot has no other status for a lost leader.
-  if (is_boot && response.status == 503) return LoadOutcome::unknown;
+  if (is_boot && response.status == 503)
+    return effect_of_header(response) == ErrorEffect::none ? LoadOutcome::not_loaded
+                                                           : LoadOutcome::unknown;
   if (is_boot && response.status == 200) return LoadOutcome::loaded;
   const Answer answer = read_answer(exchange);
   if (response.status == 200 && answer.outcome == check::Outcome::ok &&

@@ -12,6 +12,8 @@ namespace lockstep::sim {
 
 // Returns what is wrong with the response to a request for `target`, or "".
 std::string objection_to_response(std::string_view target, const api::Response& response);
+// The same for its header X-Lockstep-Outcome.
+std::string objection_to_outcome(std::string_view target, const api::Response& response);
 
 void watch_responses(World& world);
 

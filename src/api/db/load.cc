@@ -10,6 +10,7 @@
 #include "api/json/json_request.h"
 #include "api/request/aside.h"
 #include "api/request/forwarding.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "sql/load_errors.h"
 #include "sql/restore/refused_file.h"
@@ -70,17 +71,21 @@ std::optional<Response> refusal_of_load(const sql::CommandResult& result, wire::
   const std::string_view error = std::string_view(result.error).substr(0, kErrorTextBytesMax);
   if (error.empty() || result.key_taken) return std::nullopt;
   if (result.code == sql::LoadErrc::upload_lost || result.code == sql::LoadErrc::too_many_uploads)
-    return text_response(503, error);
+    return refusal_response(error);
   if (result.code == sql::LoadErrc::text_refused)
     return text_response(400, error.substr(sql::kTextRefused.size()));
   if (form == wire::LoadForm::script) return std::nullopt;
-  return text_response(500, error);
+  return with_outcome(text_response(500, error), outcome_of_result(result));
 }
 
 void answer_boot(Context& context, ExchangePtr exchange, Result<node::Answer> answer) {  // NOLINT
-  Response response =
-      answer ? empty_response(200) : text_response(503, verdict_on_write(answer.error()).text);
-  if (answer) add_served_by(context, *exchange, response);
+  if (!answer) {
+    const Verdict verdict = verdict_on_write(answer.error());
+    return exchange->responder.answer(
+        with_outcome(text_response(503, verdict.text), verdict.outcome));
+  }
+  Response response = empty_response(200);
+  add_served_by(context, *exchange, response);
   exchange->responder.answer(std::move(response));
 }
 
@@ -96,7 +101,9 @@ node::AnswerFn responder_of_load(Context& context, ExchangePtr exchange, wire::L
     if (answer || !is_upload || answer.error().code == Errc::unknown)
       return answered(context, std::move(exchange), std::move(answer));
     const unsigned status = answer.error().code == Errc::invalid ? 400 : 503;
-    exchange->responder.answer(text_response(status, answer.error().text));
+    exchange->responder.answer(
+        with_outcome(text_response(status, answer.error().text),
+                     {Effect::none, outcome_of_write(answer.error()).reason}));
   };
 }
 
@@ -123,7 +130,8 @@ void load_staged(Context& context, ExchangePtr exchange, const wire::LoadOptions
     const std::string header =
         is_compressed ? gzip_prefix(body, kFileHeaderBytes) : body.substr(0, kFileHeaderBytes);
     if (auto why = sql::refused_file(header))
-      return exchange->responder.answer(text_response(500, std::string(sql::kFileRefused) + *why));
+      return exchange->responder.answer(
+          with_outcome(text_response(500, std::string(sql::kFileRefused) + *why), {Effect::none}));
   }
   exchange->await_write();
   Upload upload{.begins = std::exchange(exchange->request.body, {}),
@@ -162,7 +170,7 @@ void serve_load(Context& context, ExchangePtr exchange) {
 void serve_boot(Context& context, ExchangePtr exchange) {
   const std::string& body = exchange->request.body;
   const auto refuse = [&exchange](unsigned status, std::string_view text) {
-    exchange->responder.answer(text_response(status, text));
+    exchange->responder.answer(with_outcome(text_response(status, text), {Effect::none}));
   };
   if (body.size() < kFileBytesMin) return refuse(503, "EOF");
   if (!body.starts_with(kFileMagic) && !is_gzipped_file(exchange->request))

@@ -12,13 +12,16 @@
 #include "api/json/json_response.h"
 #include "api/request/access.h"
 #include "api/request/aside.h"
+#include "api/request/client_options.h"
 #include "api/request/forwarding.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/write_queue.h"
 #include "api/text/go_format.h"
 #include "base/codec.h"
 #include "base/duration.h"
 #include "base/instruments.h"
+#include "base/outcome_texts.h"
 #include "node/write/forward_reports.h"
 #include "node/write/write.h"
 #include "sql/answer_codec.h"
@@ -43,6 +46,8 @@ constexpr char kJudgedHeader[] = "lockstep-judged";
 constexpr Tunable<std::size_t> kLongReply{"queue_reply_offload_bytes", 16u << 10};
 // Between nodes: the batch was cancelled or ran out of time, and was rolled back.
 constexpr unsigned kBatchStopped = 409;
+// On the leader's refusal of a batch: see Error::failed_in_execution.
+constexpr char kHasRunHeader[] = "lockstep-has-run";
 // Each may be kilobytes in JSON.
 constexpr std::size_t kFewFailures = 16;
 
@@ -63,7 +68,8 @@ Response queued_response(const Context& context, const Exchange& exchange, std::
     append_json_string(body += ",\"error\":", outcome->first_error);
   Response response = json_page(exchange, body + "}");
   add_served_by(context, exchange, response);
-  return response;
+  if (outcome == nullptr || !outcome->is_dropped) return response;
+  return with_outcome(std::move(response), {outcome->is_in_doubt ? Effect::unknown : Effect::none});
 }
 
 // A client that waits until its write is there, or its time is up.
@@ -97,7 +103,7 @@ void put(Context& context, ExchangePtr exchange, std::string command) {
     const TimePoint next = context.clock.now() + kFullPause();
     const bool patient = next < exchange->started + exchange->params.timeout;
     if (why->code != Errc::busy || !patient || exchange->client_left())
-      return exchange->responder.answer(text_response(503, why->text));
+      return exchange->responder.answer(refusal_response(why->text));
     context.options.turns->at(next, context.life.guard([&context, exchange = std::move(exchange),
                                                         command = std::move(command)]() mutable {
       put(context, std::move(exchange), std::move(command));
@@ -134,11 +140,25 @@ Result<node::Answer> answer_of(const Result<wire::ForwardReply>& reply) {
   if (reply->status == 200) return decode_reply(reply->body);
   std::string text = reply->body;
   while (text.ends_with('\n')) text.pop_back();
-  if (reply->status == kBatchStopped) return fail(Errc::invalid, std::move(text));
+  const WriteOutcome outcome = outcome_in(reply->status, reply->headers, text);
+  if (reply->status == kBatchStopped)
+    return std::unexpected(
+        Error{.code = Errc::invalid, .text = std::move(text), .reason = outcome.reason});
   if (text.empty()) text = "the leader responded with HTTP status " + std::to_string(reply->status);
-  const bool has_run = text.ends_with(node::kFailedInExecution);
-  return std::unexpected(
-      Error{.code = Errc::unknown, .text = std::move(text), .failed_in_execution = has_run});
+  const bool has_run = find_header(reply->headers, kOutcomeHeader) != nullptr
+                           ? find_header(reply->headers, kHasRunHeader) != nullptr
+                           : says_failed_in_execution(text);
+  return std::unexpected(Error{.code = outcome.effect == Effect::none ? Errc::busy : Errc::unknown,
+                               .text = std::move(text),
+                               .failed_in_execution = has_run,
+                               .reason = outcome.reason});
+}
+
+Response failed_batch_response(const Error& error) {
+  const unsigned status = error.code == Errc::invalid ? kBatchStopped : 503;
+  Response response = with_outcome(text_response(status, error.text), outcome_of_write(error));
+  if (error.failed_in_execution) response.headers.emplace_back(kHasRunHeader, "");
+  return response;
 }
 
 // What its clients needed. Nothing: it is no batch, which is stamped in place and may come twice.
@@ -168,10 +188,7 @@ void write_batch(Context& context, ExchangePtr exchange, std::string command) {
       std::move(command),
       context.life.guard(
           [&context, is_load, exchange = std::move(exchange)](Result<node::Answer> answer) mutable {
-            if (!answer) {
-              const unsigned status = answer.error().code == Errc::invalid ? kBatchStopped : 503;
-              return exchange->responder.answer(text_response(status, answer.error().text));
-            }
+            if (!answer) return exchange->responder.answer(failed_batch_response(answer.error()));
             const bool is_long = sql::is_long(answer->result);
             work_then(
                 context, is_long,

@@ -13,6 +13,7 @@
 #include "base/duration.h"
 #include "base/hash.h"
 #include "base/instruments.h"
+#include "base/outcome.h"
 #include "node/write/write.h"
 #include "sql/executor.h"
 #include "sql/load_errors.h"
@@ -250,8 +251,7 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void finish_failed(Error error) {
     const TimePoint now = context_.clock.now();
     const bool has_run = error.code == Errc::invalid || error.failed_in_execution;
-    if (!has_run && (error.code == Errc::unknown || error.code == Errc::timeout))
-      may_be_loaded_ = true;
+    if (!has_run && outcome_of_write(error).effect == Effect::unknown) may_be_loaded_ = true;
     if (!retries_end_) retries_end_ = now + upload_timeout();
     if (!has_run && now < *retries_end_)
       return later(kPause(), [](StagedLoad& self) { self.finish(); });

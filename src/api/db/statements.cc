@@ -11,6 +11,7 @@
 #include "api/request/client_options.h"
 #include "api/request/forwarding.h"
 #include "api/request/long_answers.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
 #include "base/instruments.h"
@@ -99,18 +100,18 @@ void answer_error(Context& context, ExchangePtr exchange, Errc code, Verdict ver
     case Verdict::Form::later:
       return serve_later(context, std::move(exchange), std::move(verdict.text));
     case Verdict::Form::refusal:
-      return exchange->responder.answer(text_response(503, verdict.text));
+      return exchange->responder.answer(refusal_response(verdict.text, verdict.outcome.reason));
     case Verdict::Form::envelope:
       return exchange->responder.answer(
-          results_response(context, *exchange, nullptr, std::move(verdict.text)));
+          error_envelope(context, *exchange, std::move(verdict.text), verdict.outcome));
   }
 }
 
 }  // namespace
 
 std::optional<Response> refusal_of(const Result<std::string>& command) {
-  if (!command)
-    return text_response(command.error().code == Errc::busy ? 503 : 400, command.error().text);
+  if (!command && command.error().code == Errc::busy) return refusal_response(command.error().text);
+  if (!command) return text_response(400, command.error().text);
   if (command->size() <= kCommandBytesMax) return std::nullopt;
   constexpr std::uint64_t kMiB = 1u << 20;
   return text_response(413, "request too large: its statements and values take " +
@@ -124,7 +125,7 @@ void answer_write(Context& context, ExchangePtr exchange, Result<node::Answer> a
   if (answer) return answer_results(context, std::move(exchange), std::move(*answer));
   const Errc code = answer.error().code;
   if (LOCKSTEP_BUG(failed_but_proposed) && (code == Errc::unknown || code == Errc::timeout)) {
-    return exchange->responder.answer(text_response(503, kLeaderNotFound));
+    return exchange->responder.answer(refusal_response(kLeaderNotFound));
   }
   if (exchange->attempt && (code == Errc::unknown || code == Errc::timeout))
     return exchange->responder.answer(empty_response(wire::kUndecided));
@@ -232,7 +233,7 @@ void read_at_index(Context& context, ExchangePtr exchange, std::string command) 
     if (applied)
       return read_now(context, std::move(exchange), node::ReadLevel::none, std::move(command), {});
     exchange->responder.answer(
-        results_response(context, *exchange, nullptr, "timeout waiting for fsm"));
+        error_envelope(context, *exchange, "timeout waiting for fsm", {Effect::none}));
   };
   context.node.when_applied(index, kQueryWait(), context.life.guard(std::move(done)));
 }
@@ -244,7 +245,8 @@ void read(Context& context, ExchangePtr exchange, node::ReadLevel level, std::st
   const Params& params = exchange->params;
   if (level == node::ReadLevel::none && params.freshness > Duration::zero() &&
       !is_fresh(contact_of(context), params.freshness, params.freshness_strict)) {
-    return exchange->responder.answer(results_response(context, *exchange, nullptr, "stale read"));
+    return exchange->responder.answer(
+        error_envelope(context, *exchange, "stale read", {Effect::none}));
   }
   read_now(context, std::move(exchange), level, std::move(command), wait);
 }
@@ -257,7 +259,7 @@ void when_seen(Context& context, ExchangePtr exchange, Next next) {
   if (context.node.applied() >= least) return next(std::move(exchange));
   const Duration left = exchange->started + exchange->params.timeout - context.clock.now();
   if (left <= Duration::zero() || exchange->client_left())
-    return exchange->responder.answer(text_response(503, kMinIndexTimeout));
+    return exchange->responder.answer(refusal_response(kMinIndexTimeout));
   context.node.when_applied(least, std::min(left, kClientCheck),
                             context.life.guard([&context, exchange = std::move(exchange),
                                                 next = std::move(next)](bool applied) mutable {
@@ -316,7 +318,7 @@ void classify(Context& context, ExchangePtr exchange, node::ReadLevel level, std
   auto demand = exchange->request.demand;
   auto done = [&context, exchange = std::move(exchange), level](std::string text,
                                                                 Result<bool> read_only) mutable {
-    if (!read_only) return exchange->responder.answer(text_response(503, read_only.error().text));
+    if (!read_only) return exchange->responder.answer(refusal_response(read_only.error().text));
     read_or_write(context, std::move(exchange), level, std::move(text), *read_only);
   };
   context.node.classify(std::move(command), std::move(demand), context.life.guard(std::move(done)));

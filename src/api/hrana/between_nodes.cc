@@ -10,9 +10,11 @@
 #include "api/request/access.h"
 #include "api/request/aside.h"
 #include "api/request/client_options.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/session_headers.h"
 #include "base/instruments.h"
+#include "base/outcome_texts.h"
 #include "node/stream/streams.h"
 
 namespace lockstep::api::hrana {
@@ -32,7 +34,7 @@ constexpr char kEndedHeader[] = "lockstep-transaction-ended";
 void on_owner_reply(ExchangePtr exchange, const NodeId& owner, Result<wire::ForwardReply> reply,
                     LostFn on_lost) {
   if (!reply && reply.error().code == Errc::busy)
-    return exchange->responder.answer(text_response(503, reply.error().text));
+    return exchange->responder.answer(refusal_response(reply.error().text));
   if (!reply) {
     const bool is_silent = reply.error().code == Errc::timeout;
     return on_lost(std::move(exchange),
@@ -40,11 +42,16 @@ void on_owner_reply(ExchangePtr exchange, const NodeId& owner, Result<wire::Forw
                                          is_silent ? "does not respond" : "no longer serves it"),
                     .may_run = is_silent});
   }
-  if (reply->status == kStreamMissing)
+  if (reply->status == kStreamMissing) {
+    const std::string* const named = find_header(reply->headers, kReasonHeader);
+    const Reason reason =
+        named != nullptr ? reason_named(*named) : reason_of_stream_text(reply->body);
     return on_lost(std::move(exchange),
                    {.cause = std::move(reply->body),
                     .is_unused = find_header(reply->headers, kUnusedHeader) != nullptr,
-                    .is_ended = find_header(reply->headers, kEndedHeader) != nullptr});
+                    .is_ended = find_header(reply->headers, kEndedHeader) != nullptr,
+                    .reason = reason});
+  }
   exchange->responder.answer({.status = reply->status,
                               .headers = std::move(reply->headers),
                               .body = std::move(reply->body)});
@@ -136,6 +143,7 @@ Response stream_missing(const LostStream& lost) {
   Response response{.status = kStreamMissing, .headers = {}, .body = lost.cause};
   if (lost.is_unused) response.headers.emplace_back(kUnusedHeader, "");
   if (lost.is_ended) response.headers.emplace_back(kEndedHeader, "");
+  response.headers.emplace_back(kReasonHeader, name_of(lost.reason));
   return response;
 }
 

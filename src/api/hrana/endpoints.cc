@@ -6,7 +6,6 @@
 #include "api/hrana/baton.h"
 #include "api/hrana/between_nodes.h"
 #include "api/hrana/commit_analysis.h"
-#include "api/hrana/loss_reason.h"
 #include "api/hrana/lost_stream.h"
 #include "api/hrana/pipeline.h"
 #include "api/hrana/pipeline_run.h"
@@ -17,6 +16,7 @@
 #include "api/request/client_options.h"
 #include "api/request/forwarding.h"
 #include "api/request/identity.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "api/request/session_headers.h"
@@ -88,7 +88,7 @@ node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipelin
 // The lookup fences the baton's stream, so a request with this key that has not committed by now
 // never will. Precondition: a baton has an owner.
 void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipeline,
-                   std::optional<Baton> baton, std::string_view reason) {
+                   std::optional<Baton> baton, Reason reason) {
   node::Streams& streams = context.node.streams();
   if (!streams.can_own()) return pass_on(context, std::move(exchange));
   node::StreamRequest request = request_of(*exchange, pipeline);
@@ -102,13 +102,10 @@ void answer_by_key(Context& context, ExchangePtr exchange, const Pipeline& pipel
     if (*end)
       return exchange->responder.answer(
           repeated_response(sessions_of(context), *exchange, outline, baton, **end));
-    Response response =
-        error_response(failure(kStreamExpired,
-                               "the stream has expired, and nothing was committed with this "
-                               "Idempotency-Key; run the transaction again"));
-    for (auto& [name, value] : response.headers)
-      if (name == kReasonHeader) value = reason;
-    exchange->responder.answer(std::move(response));
+    refuse(*exchange, failure(kStreamExpired,
+                              "the stream has expired, and nothing was committed with this "
+                              "Idempotency-Key; run the transaction again",
+                              reason));
   };
   streams.find_key(std::move(request), stream, context.life.guard(std::move(done)));
 }
@@ -129,7 +126,7 @@ void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipelin
                         LostStream lost) {
   forget_position(*exchange);
   if (is_for_owner(*exchange)) return exchange->responder.answer(stream_missing(lost));
-  const std::string_view reason = reason_of({kStreamExpired, lost.cause});
+  const Reason reason = lost.reason == Reason::none ? Reason::fault : lost.reason;
   if (has_key(*exchange)) {
     if (lost.may_run) doubt_errors(*exchange, lost.cause);
     return answer_by_key(context, std::move(exchange), pipeline, std::move(baton), reason);
@@ -149,7 +146,7 @@ void answer_lost_stream(Context& context, ExchangePtr exchange, Pipeline pipelin
   work_then(context, is_long, std::move(render),
             [exchange = std::move(exchange), reason](std::string body) {
               Response response = json_response(200, std::move(body));
-              response.headers.emplace_back(kReasonHeader, reason);
+              response.headers.emplace_back(kReasonHeader, name_of(reason));
               if (client_options_of(exchange->request).loss)
                 response.headers.emplace_back("X-Lockstep-Stream", "lost");
               exchange->responder.answer(std::move(response));
@@ -182,8 +179,9 @@ void open_stream(Context& context, ExchangePtr exchange, Pipeline pipeline,
   const Result<node::StreamId> stream = streams.open(
       {.user = exchange->user,
        .client = exchange->request.client ? *exchange->request.client : "",
-       .on_closed = context.life.guard(
-           [&sessions, id](const std::string& reason) { sessions.remove(*id, reason); })},
+       .on_closed = context.life.guard([&sessions, id](const node::StreamError& why) {
+         sessions.remove(*id, why.text, why.reason);
+       })},
       baton ? baton->state : sql::StreamState{}, error_of_loss(baton ? baton->loss : Loss::none));
   if (!stream) return refuse(*exchange, failure(kUnavailable, stream.error().text));
   *id = *stream;
@@ -198,8 +196,9 @@ Failure failure_of_spent(const Sessions::Spent& spent) {
                    "the baton was already used by a request that may have taken effect; a "
                    "transaction that this request left open was rolled back");
   return failure(kStreamExpired,
-                 "the stream has expired: " + spent.reason +
-                     "; the request was not executed, and an open transaction was rolled back");
+                 "the stream has expired: " + spent.cause +
+                     "; the request was not executed, and an open transaction was rolled back",
+                 spent.reason);
 }
 
 // Continues a stream that its baton holds, or that this node owns or has owned.
@@ -226,9 +225,10 @@ void continue_here(Context& context, ExchangePtr exchange, Pipeline pipeline, Ba
       streams.close(spent.stream, "one of its batons was used twice");
     }
     if (reports) return refuse(*exchange, failure_of_spent(spent));
-    lost = {.cause = spent.was_used ? "one of its batons was used twice" : spent.reason,
+    lost = {.cause = spent.was_used ? "one of its batons was used twice" : spent.cause,
             .is_unused = !spent.was_used,
-            .is_ended = spent.is_ended};
+            .is_ended = spent.is_ended,
+            .reason = spent.reason};
   }
   if (!baton.owner)
     return open_stream(context, std::move(exchange), std::move(pipeline), std::move(baton));
@@ -243,7 +243,7 @@ void continue_stream(Context& context, ExchangePtr exchange, Pipeline pipeline) 
     if (!is_for_owner(*exchange) && !context.node.streams().can_own())
       return pass_on(context, std::move(exchange));
     if (has_key(*exchange))
-      return answer_by_key(context, std::move(exchange), pipeline, std::nullopt, "fault");
+      return answer_by_key(context, std::move(exchange), pipeline, std::nullopt, Reason::fault);
     return refuse(*exchange, failure(kStreamExpired,
                                      "the stream has expired: the baton is malformed, another "
                                      "user's, or from an older release; the request was not "

@@ -4,8 +4,8 @@
 #include <array>
 #include <utility>
 
-#include "api/hrana/loss_reason.h"
 #include "api/json/json_response.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 
 namespace lockstep::api::hrana {
@@ -44,8 +44,8 @@ int extended_code_of(const node::StreamError& error) {
 Failure failure_of_response(const Response& response) {
   std::string text = response.body;
   if (text.ends_with('\n')) text.pop_back();
-  // A response that another node has passed back keeps only its text.
-  if (response.is_broken || (response.status == 503 && text.contains("may or may not")))
+  if (response.is_broken ||
+      (response.status == 503 && outcome_in(503, response.headers, text).effect != Effect::none))
     return failure(kOutcomeUnknown, text);
   switch (response.status) {
     case 400:
@@ -76,9 +76,11 @@ Failure failure_of_response(const Response& response) {
 
 }  // namespace
 
-Failure failure(Code code, std::string_view message) {
-  return {code,
-          std::string(message.substr(0, kErrorTextBytesMax)) + " (" + std::string(code.name) + ")"};
+Failure failure(Code code, std::string_view message, Reason reason) {
+  return {.code = code,
+          .message = std::string(message.substr(0, kErrorTextBytesMax)) + " (" +
+                     std::string(code.name) + ")",
+          .reason = reason};
 }
 
 Failure failure_of(const node::StreamError& error) {
@@ -91,13 +93,13 @@ Failure failure_of(const node::StreamError& error) {
     case Kind::conflict:
       return failure(kBusySnapshot, error.text);
     case Kind::timed_out:
-      return failure(kTransactionTimeout, error.text);
+      return failure(kTransactionTimeout, error.text, error.reason);
     case Kind::aborted:
-      return failure(kTransactionAborted, error.text);
+      return failure(kTransactionAborted, error.text, error.reason);
     case Kind::unknown:
-      return failure(kOutcomeUnknown, error.text);
+      return failure(kOutcomeUnknown, error.text, error.reason);
     case Kind::closed:
-      return failure(kStreamExpired, "the stream has expired: " + error.text);
+      return failure(kStreamExpired, "the stream has expired: " + error.text, error.reason);
     case Kind::key_taken:
       return failure(kKeyReused, error.text);
     case Kind::repeated:
@@ -110,6 +112,15 @@ Failure failure_of(const node::StreamError& error, const ClientOptions& options)
   Failure result = failure_of(error);
   if (options.c_api) result.extended_code = extended_code_of(error);
   return result;
+}
+
+Reason reason_of(const Failure& failure) {
+  constexpr std::array kCodesWithReason = {kStreamExpired, kBatonReused, kTransactionAborted,
+                                           kTransactionTimeout, kOutcomeUnknown};
+  if (std::ranges::find(kCodesWithReason, failure.code.name, &Code::name) == kCodesWithReason.end())
+    return Reason::none;
+  if (failure.reason != Reason::none) return failure.reason;
+  return failure.code.name == kTransactionTimeout.name ? Reason::limit : Reason::fault;
 }
 
 std::string size_text(std::size_t bytes) {
@@ -143,10 +154,8 @@ Response error_response(const Failure& failure) {
   body += R"("error":)";
   append_json_string(body, failure.message);
   body += '}';
-  Response response = json_response(failure.code.status, std::move(body));
-  if (const std::string_view reason = reason_of(failure); !reason.empty())
-    response.headers.emplace_back(kReasonHeader, reason);
-  return response;
+  return with_outcome(json_response(failure.code.status, std::move(body)),
+                      {failure.code.effect, reason_of(failure)});
 }
 
 Response in_protocol_form(Response response) {
@@ -158,7 +167,9 @@ Response in_protocol_form(Response response) {
   if (type != response.headers.end() && type->second == kJsonMediaType) return response;
   Response converted = error_response(failure_of_response(response));
   for (auto& header : response.headers)
-    if (header.first != "Content-Type") converted.headers.push_back(std::move(header));
+    if (header.first != "Content-Type" && header.first != kOutcomeHeader &&
+        header.first != kReasonHeader)
+      converted.headers.push_back(std::move(header));
   converted.common = std::move(response.common);
   converted.is_broken = response.is_broken;
   return converted;

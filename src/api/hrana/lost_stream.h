@@ -20,6 +20,7 @@ struct LostStream {
   bool is_unused = false;  // Its owner vouches that no request with this baton has run or can run.
   bool is_ended = false;   // An earlier request with this baton has tried to end the transaction.
   bool may_run = false;    // This request was sent to the owner, which has not responded.
+  Reason reason = Reason::fault;
 };
 
 struct RefusedPipeline {

@@ -8,7 +8,6 @@
 
 #include "api/hrana/commit_analysis.h"
 #include "api/hrana/look_ahead.h"
-#include "api/hrana/loss_reason.h"
 #include "api/hrana/repeated_response.h"
 #include "api/hrana/response_body.h"
 #include "api/hrana/response_budget.h"
@@ -19,6 +18,7 @@
 #include "api/request/client_options.h"
 #include "api/request/forwarding.h"
 #include "api/request/identity.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "base/bugs.h"
 #include "base/check.h"
@@ -299,7 +299,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (error.is_transient) transient_cause_ = error.text;
     if (!has_key_ || error.kind != node::StreamError::Kind::closed)
       return failure_of(error, options_);
-    return failure(kTransactionAborted, "the stream was closed: " + error.text);
+    return failure(kTransactionAborted, "the stream was closed: " + error.text, error.reason);
   }
 
   // Frees many rows on a worker.
@@ -309,7 +309,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   // Adds the outcome of the current step or operation to the response, and goes on.
   void record(Rendered result) {
-    if (!result && reason_.empty()) reason_ = reason_of(result.error());
+    if (!result && reason_ == Reason::none) reason_ = reason_of(result.error());
     if (result && !budget_.grow(body_.size(), result->size()) && may_refuse_result())
       result = std::unexpected(no_memory_for_result());
     if (!result && !budget_.grow(body_.size(), result.error().message.size()) &&
@@ -419,7 +419,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       return exchange_->responder.answer(
           repeated_response(*context_.sessions, *exchange_, pipeline_, baton_, **end));
     Response response = finished_response(std::move(response_));
-    if (!reason_.empty()) response.headers.emplace_back(kReasonHeader, reason_);
+    if (reason_ != Reason::none) response.headers.emplace_back(kReasonHeader, name_of(reason_));
     exchange_->responder.answer(std::move(response));
   }
 
@@ -440,7 +440,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   bool ended_while_closed_ = false;
   bool may_have_effect_ = false;
   std::optional<std::string> transient_cause_;
-  std::string_view reason_;  // Of the first error that has one.
+  Reason reason_ = Reason::none;  // Of the first error that has one.
   bool has_last_failed_ = false;
   bool has_rolled_back_ = false;  // See must_roll_back().
 

@@ -33,17 +33,17 @@ void Sessions::add(node::StreamId stream, std::string user, bool is_relayed) {
   CHECK(is_new);
 }
 
-void Sessions::remove(node::StreamId stream, const std::string& reason) {
-  expire(stream, reason);
+void Sessions::remove(node::StreamId stream, const std::string& cause, Reason reason) {
+  expire(stream, cause, reason);
   const std::size_t bytes = sessions_.extract(stream).mapped().stored.bytes;
   CHECK(sessions_.empty() ? bytes == stored_bytes_ : bytes <= stored_bytes_);
   stored_bytes_ -= bytes;
 }
 
-void Sessions::expire(node::StreamId stream, const std::string& reason) {
+void Sessions::expire(node::StreamId stream, const std::string& cause, Reason reason) {
   Session& session = sessions_.at(stream);
   if (const auto valid = std::exchange(session.valid, std::nullopt))
-    remember({*valid, hash64(session.user)}, {.stream = stream, .reason = reason});
+    remember({*valid, hash64(session.user)}, {.stream = stream, .cause = cause, .reason = reason});
 }
 
 void Sessions::remember(const SpentKey& key, Spent spent) {

@@ -41,8 +41,10 @@ class Sessions {
     // A client was told so with status 400. libSQL's native client keeps its baton after that
     // status, so it is reported only once.
     bool is_reported = false;
-    bool is_ended = false;    // A request with this baton has tried to end its transaction.
-    std::string reason = {};  // Why the stream was closed, if the baton was not used.
+    bool is_ended = false;  // A request with this baton has tried to end its transaction.
+    // These two say why the stream was closed, if the baton was not used.
+    std::string cause = {};
+    Reason reason = Reason::none;
   };
 
   // `random` returns 64 unpredictable bits.
@@ -54,9 +56,9 @@ class Sessions {
     return sessions_.at(stream).is_relayed;
   }
   // Forgets the stream, after expire().
-  void remove(node::StreamId stream, const std::string& reason);
+  void remove(node::StreamId stream, const std::string& cause, Reason reason = Reason::none);
   // Turns the stream's valid baton, if it has one, into a spent one.
-  void expire(node::StreamId stream, const std::string& reason);
+  void expire(node::StreamId stream, const std::string& cause, Reason reason = Reason::none);
 
   // The stream that this baton continues, if it is the valid baton of a stream on this node.
   [[nodiscard]] std::optional<node::StreamId> stream_of(const Baton& baton,

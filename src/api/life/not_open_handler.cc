@@ -7,6 +7,7 @@
 #include "api/hrana/failure.h"
 #include "api/json/json_object.h"
 #include "api/request/access.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 
@@ -30,7 +31,7 @@ Response not_open_response(const Request& request, const std::string& raft_addr,
                            const std::string& damage) {
   if (is_liveness_probe(request)) return text_response(200, "[+]node ok");
   if (!is_status_request(request))
-    return text_response(503, "store not open" + (damage.empty() ? "" : ": " + damage));
+    return refusal_response("store not open" + (damage.empty() ? "" : ": " + damage));
   return {.status = 200,
           .headers = {{"Content-Type", "application/json; charset=utf-8"}},
           .body = status_before_open(raft_addr, damage)};

@@ -1,5 +1,6 @@
 #include "api/request/access.h"
 
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/text/lenient_base64.h"
 #include "base/base64.h"
@@ -68,7 +69,7 @@ decltype(node::NodeOptions::judge_join) judge_of_joins(Access& access) {
 Response refusal(Access::Verdict verdict, bool json) {
   CHECK(verdict != Access::Verdict::allowed);
   if (verdict == Access::Verdict::busy)
-    return text_response(503, "too many password checks are queued; retry later");
+    return refusal_response("too many password checks are queued; retry later");
   return bare_response(401, json);
 }
 

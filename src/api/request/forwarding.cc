@@ -6,6 +6,7 @@
 #include "api/request/access.h"
 #include "api/request/aside.h"
 #include "api/request/long_answers.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "api/request/session_headers.h"
@@ -60,7 +61,7 @@ void try_again(Context& context, ExchangePtr exchange, std::string_view why) {
   const std::optional<Duration> pause = next_pause(context, *exchange);
   const TimePoint due = context.clock.now() + pause.value_or(Duration::zero());
   if (!pause || due >= deadline_of(*exchange))
-    return exchange->responder.answer(text_response(503, why));
+    return exchange->responder.answer(refusal_response(why));
   auto serve = [&context, exchange = std::move(exchange)]() mutable {
     // Without a leader the request would only be parsed again.
     if (survives_failover(context, *exchange) && context.node.leaderless_for())
@@ -88,13 +89,13 @@ void undecided(Context& context, ExchangePtr exchange, const Error& error) {
   // The leader waits for that as long as this node waits for the leader.
   if (!exchange->is_write && error.code == Errc::timeout &&
       context.node.applied().value < exchange->params.min_index)
-    return exchange->responder.answer(text_response(503, kMinIndexTimeout));
+    return exchange->responder.answer(refusal_response(kMinIndexTimeout));
   // Where no statements are answered, the status alone says how it went.
   auto verdict = exchange->is_write || !has_results(*exchange) ? verdict_on_write(error)
                                                                : verdict_on_read(error);
   if (!has_results(*exchange)) return exchange->responder.answer(text_response(500, verdict.text));
   exchange->responder.answer(
-      results_response(context, *exchange, nullptr, std::move(verdict.text)));
+      error_envelope(context, *exchange, std::move(verdict.text), verdict.outcome));
 }
 
 // `asked`: who led when it was sent.
@@ -116,7 +117,7 @@ void on_reply(Context& context, ExchangePtr exchange, const std::optional<NodeId
     case Errc::busy:
     case Errc::refused:
     case Errc::out_of_service:
-      return exchange->responder.answer(text_response(503, reply.error().text));
+      return exchange->responder.answer(refusal_response(reply.error().text));
     default:
       if (const auto observed_outcome = exchange->destination->route->observed_outcome) {
         if (auto response = observed_outcome(context, *exchange, asked))
@@ -232,7 +233,7 @@ void serve_later(Context& context, ExchangePtr exchange, std::string why) {
 
 void await_leader(Context& context, ExchangePtr exchange) {
   if (!survives_failover(context, *exchange))
-    return exchange->responder.answer(text_response(503, kLeaderNotFound));
+    return exchange->responder.answer(refusal_response(kLeaderNotFound));
   try_again(context, std::move(exchange), kLeaderNotFound);
 }
 
@@ -243,7 +244,8 @@ bool survives_failover(const Context& context, const Exchange& exchange) {
 }
 
 Response redirect_response(const std::string& leader_api_addr, const Target& target) {
-  if (leader_api_addr.empty()) return text_response(500, kLeaderNotFound);
+  if (leader_api_addr.empty())
+    return with_outcome(text_response(500, kLeaderNotFound), {Effect::none});
   Response response = empty_response(301);
   std::string location = leader_api_addr + target.path;
   if (!target.raw_query.empty()) location += "?" + target.raw_query;

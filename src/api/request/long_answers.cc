@@ -1,6 +1,7 @@
 #include "api/request/long_answers.h"
 
 #include "api/request/aside.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/text/go_format.h"
 #include "base/instruments.h"
@@ -59,9 +60,10 @@ struct Aside {
   const std::string outcome;
 };
 
+// For a read.
 Response response_of(const Context& context, const Exchange& exchange, Result<std::string> body) {
   if (!body) {
-    Response response = text_response(500, body.error().text);
+    Response response = with_outcome(text_response(500, body.error().text), {Effect::none});
     response.is_broken = true;
     return response;
   }
@@ -77,8 +79,8 @@ void answer_with(Exchange& exchange, const Aside& aside, Result<std::string> bod
   const std::string why = code == Errc::busy      ? kNoMemory
                           : code == Errc::refused ? kTooLong
                                                   : "a result value cannot be encoded as JSON";
-  exchange.responder.answer(
-      results_response(exchange.context, exchange, nullptr, aside.outcome + why));
+  exchange.responder.answer(error_envelope(exchange.context, exchange, aside.outcome + why,
+                                           {exchange.is_write ? Effect::executed : Effect::none}));
 }
 
 void answer_without_rows(Exchange& exchange, Aside& aside, Error why) {
@@ -143,7 +145,7 @@ void answer_results(Context& context, ExchangePtr exchange, node::Answer&& answe
   std::string& error = answer.result.error;
   error.resize(std::min(error.size(), kErrorTextBytesMax));
   if (!error.empty() || !sql::is_long(answer.result))
-    return exchange->responder.answer(results_response(context, *exchange, &answer, {}));
+    return exchange->responder.answer(results_response(context, *exchange, answer));
   auto for_rows = room_for(context, sql::bytes_of_rows(answer.result));
   const auto aside = std::make_shared<Aside>(*exchange, std::move(answer));
   if (!for_rows) return answer_without_rows(*exchange, *aside, {Errc::busy, kNoMemory});

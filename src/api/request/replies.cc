@@ -1,6 +1,8 @@
 #include "api/request/replies.h"
 
 #include "api/request/client_options.h"
+#include "api/request/outcome_headers.h"
+#include "base/outcome_texts.h"
 
 namespace lockstep::api {
 namespace {
@@ -13,6 +15,44 @@ constexpr std::string_view kDiskFull =
 
 Verdict verdict(Verdict::Form form, std::string text) {
   return {.form = form, .text = std::move(text)};
+}
+
+// A client may repeat what got a `refusal` or went `elsewhere`; of the rest it must not think that
+// it failed (invariant: told "failed" means "never happens").
+Verdict worded_verdict_on_write(const Error& error) {
+  switch (error.code) {
+    case Errc::not_leader:
+    case Errc::no_leader:
+      return verdict(Verdict::Form::elsewhere, std::string(kLeaderNotFound));
+    case Errc::refused:
+      return verdict(Verdict::Form::later, error.text);
+    case Errc::busy:
+    case Errc::over_quota:
+    case Errc::out_of_service:
+      return verdict(Verdict::Form::refusal, error.text);
+    case Errc::no_space:
+      return verdict(Verdict::Form::refusal,
+                     error.failed_in_execution
+                         ? "disk is full: " + error.text + ". Smaller writes may still work"
+                         : std::string(kDiskFull));
+    case Errc::unknown:
+      return verdict(Verdict::Form::envelope, std::string(kLeadershipLost));
+    case Errc::invalid:
+      return verdict(Verdict::Form::envelope, error.text);
+    default:
+      return verdict(Verdict::Form::envelope, error.text + std::string(kMayTakeEffect));
+  }
+}
+
+Response envelope_response(const Context& context, const Exchange& exchange,
+                           const node::Answer* answer, std::string error) {
+  const Envelope envelope{.result = answer != nullptr ? &answer->result : nullptr,
+                          .error = std::move(error),
+                          .time = context.clock.now() - exchange.started,
+                          .raft_index = answer != nullptr ? answer->raft_index : LogIndex{}};
+  auto body = render(envelope, render_options_of(exchange));
+  if (body) return results_response(context, exchange, std::move(*body));
+  return text_response(500, body.error().text);
 }
 
 }  // namespace
@@ -50,31 +90,10 @@ Response not_implemented(std::string_view what) {
   return text_response(501, "not implemented: " + std::string(what));
 }
 
-// A client may repeat what got a `refusal` or went `elsewhere`; of the rest it must not think that
-// it failed (invariant: told "failed" means "never happens").
 Verdict verdict_on_write(const Error& error) {
-  switch (error.code) {
-    case Errc::not_leader:
-    case Errc::no_leader:
-      return verdict(Verdict::Form::elsewhere, std::string(kLeaderNotFound));
-    case Errc::refused:
-      return verdict(Verdict::Form::later, error.text);
-    case Errc::busy:
-    case Errc::over_quota:
-    case Errc::out_of_service:
-      return verdict(Verdict::Form::refusal, error.text);
-    case Errc::no_space:
-      return verdict(Verdict::Form::refusal,
-                     error.failed_in_execution
-                         ? "disk is full: " + error.text + ". Smaller writes may still work"
-                         : std::string(kDiskFull));
-    case Errc::unknown:
-      return verdict(Verdict::Form::envelope, std::string(kLeadershipLost));
-    case Errc::invalid:
-      return verdict(Verdict::Form::envelope, error.text);
-    default:
-      return verdict(Verdict::Form::envelope, error.text + std::string(kMayTakeEffect));
-  }
+  Verdict result = worded_verdict_on_write(error);
+  result.outcome = outcome_of_write(error);
+  return result;
 }
 
 Verdict verdict_on_read(const Error& error) {
@@ -133,14 +152,24 @@ RenderOptions render_options_of(const Exchange& exchange) {
 }
 
 Response results_response(const Context& context, const Exchange& exchange,
-                          const node::Answer* answer, std::string error) {
-  const Envelope envelope{.result = answer != nullptr ? &answer->result : nullptr,
-                          .error = std::move(error),
-                          .time = context.clock.now() - exchange.started,
-                          .raft_index = answer != nullptr ? answer->raft_index : LogIndex{}};
-  auto body = render(envelope, render_options_of(exchange));
-  if (!body) return text_response(500, body.error().text);
-  return results_response(context, exchange, std::move(*body));
+                          const node::Answer& answer) {
+  Response response = envelope_response(context, exchange, &answer, {});
+  if (response.status == 200 && answer.result.error.empty()) return response;
+  if (!exchange.is_write) return with_outcome(std::move(response), {Effect::none});
+  return with_outcome(std::move(response), answer.result.error.empty()
+                                               ? WriteOutcome{Effect::executed}
+                                               : outcome_of_result(answer.result));
+}
+
+Response error_envelope(const Context& context, const Exchange& exchange, std::string error,
+                        WriteOutcome outcome) {
+  return with_outcome(envelope_response(context, exchange, nullptr, std::move(error)), outcome);
+}
+
+// The executor has undone a request that it fails as a whole, with the exceptions that the table
+// lists. Only the text of those is stored with a key, or in a receipt.
+WriteOutcome outcome_of_result(const sql::CommandResult& result) {
+  return outcome_of_text(result.error).value_or(WriteOutcome{Effect::none});
 }
 
 }  // namespace lockstep::api

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "api/request/context.h"
+#include "base/outcome.h"
 
 namespace lockstep::api {
 
@@ -35,6 +36,7 @@ struct Verdict {
   };
   Form form = Form::envelope;
   std::string text;
+  WriteOutcome outcome = {Effect::none};
 };
 Verdict verdict_on_write(const Error& error);
 Verdict verdict_on_read(const Error& error);
@@ -54,6 +56,11 @@ Response results_response(const Context& context, const Exchange& exchange, std:
 RenderOptions render_options_of(const Exchange& exchange);
 // The envelope as a response: 200, or 500 if a value has no JSON form.
 Response results_response(const Context& context, const Exchange& exchange,
-                          const node::Answer* answer, std::string error);
+                          const node::Answer& answer);
+// Status 200 with a top-level error and no results.
+Response error_envelope(const Context& context, const Exchange& exchange, std::string error,
+                        WriteOutcome outcome);
+// For a result that has a top-level error.
+WriteOutcome outcome_of_result(const sql::CommandResult& result);
 
 }  // namespace lockstep::api

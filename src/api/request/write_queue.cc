@@ -303,7 +303,8 @@ void WriteQueue::key_may_have_expired(LogIndex answered_at) {
   settle(std::move(batch), {.raft_index = {},
                             .errors = 1,
                             .first_error = std::string(wire::kMayHaveRun),
-                            .is_dropped = true});
+                            .is_dropped = true,
+                            .is_in_doubt = true});
 }
 
 WriteQueue::Summary WriteQueue::summary_of(const node::Answer& answer) {
@@ -379,7 +380,8 @@ void WriteQueue::settle(Items batch, const Summary& summary) {
                    .raft_index = summary.raft_index,
                    .errors = summary.errors,
                    .first_error = summary.first_error,
-                   .is_dropped = summary.is_dropped};
+                   .is_dropped = summary.is_dropped,
+                   .is_in_doubt = summary.is_in_doubt};
   };
   if (summary.errors > 0) {
     CHECK(batch.size() == 1 || summary.is_dropped);

@@ -58,8 +58,8 @@ class WriteQueue {
     LogIndex raft_index;       // of the entry that did it; {0}: it asked for nothing
     std::uint64_t errors = 0;  // statements that failed, or 1 if the request failed as a whole
     std::string first_error;
-    bool is_dropped =
-        false;  // it was given up: without effect, unless first_error is wire::kMayHaveRun
+    bool is_dropped = false;   // It was given up.
+    bool is_in_doubt = false;  // It was given up, but may have been applied.
   };
   struct Status {
     std::uint64_t requests = 0;       // that are not written yet
@@ -130,6 +130,7 @@ class WriteQueue {
     std::uint64_t errors = 0;
     std::string first_error;
     bool is_dropped = false;
+    bool is_in_doubt = false;
   };
 
   void look();

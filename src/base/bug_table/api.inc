@@ -1,6 +1,8 @@
 // The injected bugs in reads, health and the HTTP API.
 // base/bugs.cc describes the columns.
 {"failed_but_proposed", "a write that may still commit is reported as failed"},
+{"unknown_outcome_marked_none",
+ "the header X-Lockstep-Outcome says that a write which may still commit had no effect"},
 {"repair_timer_lost",
  "a repair stops retrying if its timer fires during a disk job",
  "tests/sim/scenario/repair_drama_test.cc"},

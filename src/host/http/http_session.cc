@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "api/hrana/failure.h"
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
 #include "base/no_memory.h"
@@ -337,7 +338,8 @@ void HttpSession::refuse(unsigned status, std::string_view text) {
   http_1_0_ = false;
   is_head_ = false;
   lingers_ = true;
-  api::Response response = api::text_response(status, text);
+  api::Response response =
+      status == 503 ? api::refusal_response(text) : api::text_response(status, text);
   if (api::is_hrana(connection_->parser.request()))
     response = api::hrana::in_protocol_form(std::move(response));
   connection_->parser.reset();

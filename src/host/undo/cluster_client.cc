@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "api/text/user_text.h"
+#include "client/answer_outcome.h"
 
 namespace lockstep::host {
 namespace {
@@ -51,17 +52,19 @@ class JsonResponse {
   boost::json::value absent_;
 };
 
-bool says_outcome_unknown(std::string_view text) {
-  return text.contains("may or may not") || text.contains("leadership lost");
+// Errc::busy and Errc::unknown are worth another attempt, and Errc::refused is final.
+Errc code_of_failure(const client::Answer& answer, bool is_load) {
+  if (is_load && client::outcome_of(answer).effect != Effect::none) return Errc::unknown;
+  return answer.status >= 502 && answer.status <= 504 ? Errc::busy : Errc::refused;
 }
 
-// Errc::busy and Errc::unknown are worth another attempt, and Errc::refused is final.
-Result<std::string> body_of(Result<client::Answer> answer, std::string_view permission) {
+Result<client::Answer> accepted(Result<client::Answer> answer, std::string_view permission,
+                                bool is_load = false) {
   if (!answer) {
     const Errc code = answer.error().code;
     return fail(code == Errc::refused ? Errc::busy : code, std::move(answer).error().text);
   }
-  if (answer->status == 200) return std::move(answer->body);
+  if (answer->status == 200) return answer;
   if (answer->status == 401 || answer->status == 403)
     return fail(
         Errc::refused,
@@ -70,11 +73,8 @@ Result<std::string> body_of(Result<client::Answer> answer, std::string_view perm
                     permission));
   std::string text = answer->body.substr(0, 1000);
   while (text.ends_with('\n')) text.pop_back();
-  // A proxy may have passed the request on before it failed.
-  const bool is_unknown =
-      says_outcome_unknown(text) || answer->status == 502 || answer->status == 504;
-  const Errc code = is_unknown ? Errc::unknown : answer->status == 503 ? Errc::busy : Errc::refused;
-  return fail(code, fmt::format("the node responded with HTTP {}: {}", answer->status, text));
+  return fail(code_of_failure(*answer, is_load),
+              fmt::format("the node responded with HTTP {}: {}", answer->status, text));
 }
 
 // Calls `attempt` until it succeeds, fails for good, or has been failing for `wait`.
@@ -105,8 +105,11 @@ ClusterClient::ClusterClient(client::NodesOptions nodes, Duration wait, Progress
     : nodes_(std::move(nodes)), wait_(wait), progress_(progress) {}
 
 Result<std::string> ClusterClient::get(const std::string& target) {
-  return body_of(nodes_.ask({.target = target}, {.silence = kReadSilence}, client::Repeat::safely),
-                 target.starts_with("/status") ? "status" : "query");
+  TRY_ASSIGN(
+      client::Answer answer,
+      accepted(nodes_.ask({.target = target}, {.silence = kReadSilence}, client::Repeat::safely),
+               target.starts_with("/status") ? "status" : "query"));
+  return std::move(answer.body);
 }
 
 Result<restore::ClusterFacts> ClusterClient::facts() {
@@ -137,9 +140,9 @@ Status ClusterClient::download_backup(env::File& out) {
       progress_.show("downloading the present database (MiB)", bytes >> 20U);
       return out.write(std::exchange(bytes, bytes + piece.size()), piece);
     };
-    TRY(body_of(nodes_.ask({.target = "/db/backup?fmt=delete"}, {.silence = wait_},
-                           client::Repeat::safely, receive),
-                "backup"));
+    TRY(accepted(nodes_.ask({.target = "/db/backup?fmt=delete"}, {.silence = wait_},
+                            client::Repeat::safely, receive),
+                 "backup"));
     return {};
   });
 }
@@ -164,15 +167,18 @@ Result<LogIndex> ClusterClient::try_load(env::File& content, const std::string& 
                     }};
   const Duration silence =
       wait_ + seconds(static_cast<std::int64_t>(bytes / kSlowestLoadBytesPerSecond));
-  TRY_ASSIGN(const std::string body,
-             body_of(nodes_.ask(request, {.silence = silence}, client::Repeat::never), "load"));
-  const JsonResponse response(body);
+  TRY_ASSIGN(
+      const client::Answer answer,
+      accepted(nodes_.ask(request, {.silence = silence}, client::Repeat::never), "load", true));
+  const JsonResponse response(answer.body);
   if (const std::string error = response.text("/results/0/error"); !error.empty())
     return fail(Errc::invalid, error);
   if (const std::string error = response.text("/error"); !error.empty())
-    return fail(says_outcome_unknown(error) ? Errc::unknown : Errc::refused, error);
+    return fail(
+        client::outcome_of(answer, error).effect == Effect::none ? Errc::refused : Errc::unknown,
+        error);
   if (const auto index = response.raft_index()) return *index;
-  return fail(Errc::unknown, "the response has no log index: " + body.substr(0, 1000));
+  return fail(Errc::unknown, "the response has no log index: " + answer.body.substr(0, 1000));
 }
 
 Result<LogIndex> ClusterClient::load(env::File& content) {

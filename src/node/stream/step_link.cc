@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/instruments.h"
+#include "base/outcome_texts.h"
 #include "node/stream/step_codec.h"
 #include "node/stream/step_position.h"
 #include "sql/long_result.h"
@@ -17,6 +18,7 @@ constexpr Tunable<Duration> kStepSilenceMax{"step_timeout", seconds(30)};
 constexpr unsigned kStepServed = 200;
 constexpr char kOwnCommitHeader[] = "own-commit";
 constexpr char kOriginsHeader[] = "origins";
+constexpr char kStepReasonHeader[] = "reason";
 
 // The options travel in headers, because an earlier release ignores those that it does not know.
 void put_options(const StepOptions& options, wire::Forward& request) {
@@ -31,6 +33,13 @@ StepOptions options_in(const wire::Forward& request) {
     options.origins |= name == kOriginsHeader;
   }
   return options;
+}
+
+// Returns nullopt for a step that is done, and for a leader of release 0.6.0 or earlier.
+std::optional<Reason> reason_in(const wire::ForwardReply& reply) {
+  for (const auto& [name, value] : reply.headers)
+    if (name == kStepReasonHeader) return reason_named(value);
+  return std::nullopt;
 }
 
 std::size_t bytes_of(const Step& step) {
@@ -95,11 +104,13 @@ void StepLink::on_outcome(AttemptOutcome outcome, bool may_commit, StepFn done) 
   }
   std::string bytes;
   std::optional<Position> position;
+  std::optional<Reason> reason;
   if (auto* const reply = std::get_if<wire::ForwardReply>(&*outcome)) {
     // The leader's API has turned it away, for example for lack of memory.
     if (reply->status != kStepServed) return done(without_outcome(retry, std::move(reply->body)));
     bytes = std::move(reply->body);
     position = position_in(*reply);
+    reason = reason_in(*reply);
   } else if (auto& result = std::get<Committed>(*outcome).result) {
     bytes = std::move(*result);
     position = Position{.index = std::get<Committed>(*outcome).index, .is_current = true};
@@ -109,8 +120,10 @@ void StepLink::on_outcome(AttemptOutcome outcome, bool may_commit, StepFn done) 
   const bool is_long = bytes.size() >= kLongStepBytes();
   convert(
       is_long, [bytes = std::move(bytes)] { return decode_step_reply(bytes); },
-      [position, then = std::move(done)](Result<StepReply> reply) mutable {
+      [position, reason, then = std::move(done)](Result<StepReply> reply) mutable {
         if (reply) reply->position = position;
+        if (reply && reply->status != StepReply::Status::done)
+          reply->error.reason = reason ? *reason : reason_of_stream_text(reply->error.text);
         then(reply ? std::move(*reply) : without_outcome(undecided, std::move(reply).error().text));
       });
 }
@@ -121,13 +134,16 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
     const bool is_long = sql::is_long(reply.results) || reply.response.has_value();
     const bool is_undecided = reply.status == StepReply::Status::undecided;
     const std::optional<Position> position = reply.position;
+    std::optional<Reason> reason;
+    if (reply.status != StepReply::Status::done) reason = reply.error.reason;
     convert(
         is_long, [reply = std::move(reply)] { return encode_step_reply(reply); },
-        [is_undecided, position, then = std::move(done)](std::string body) mutable {
+        [is_undecided, position, reason, then = std::move(done)](std::string body) mutable {
           wire::ForwardReply response;
           response.status = is_undecided ? wire::kUndecided : kStepServed;
           response.body = std::move(body);
           put_position(position, response);
+          if (reason) response.headers.emplace_back(kStepReasonHeader, name_of(*reason));
           then(std::move(response));
         });
   };

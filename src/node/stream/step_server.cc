@@ -357,7 +357,8 @@ void StepServer::on_hold_lost(Guest& guest, const Error& error, bool was_granted
   if (!is_passing || proposer_.awaits_restore())
     return abort(guest, {.kind = StreamError::Kind::aborted,
                          .text = "the transaction had no effect: " + error.text,
-                         .is_transient = is_passing});
+                         .is_transient = is_passing,
+                         .reason = outcome_of_write(error).reason});
   if (!guest.transaction) return;
   if (!guest.transaction->can_repeat()) return drop_transaction(guest);
   if (was_granted) guest.transaction->cause = Cause::fault;

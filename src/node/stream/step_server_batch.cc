@@ -122,7 +122,8 @@ void StepServer::on_batch_failed(Batched& batched, const Error& error) {
   if (is_passing && !proposer_.awaits_restore()) return batched.done(step_to_retry(error.text));
   batched.done(failed_step({.kind = StreamError::Kind::aborted,
                             .text = "the transaction had no effect: " + error.text,
-                            .is_transient = is_passing}));
+                            .is_transient = is_passing,
+                            .reason = outcome_of_write(error).reason}));
 }
 
 }  // namespace lockstep::node

@@ -64,7 +64,10 @@ StepReply StepServer::key_reply(sql::StreamProgress& progress) const {
   StepReply reply{.status = StepReply::Status::known,
                   .error = {known.key_taken ? key_taken : sql, known.error}};
   if (known.first_done != LogIndex{}) reply.error.kind = repeated;
-  if (known.error == sql::kKeyExpiredError) reply.error.kind = unknown;
+  if (known.error == sql::kKeyExpiredError) {
+    reply.error.kind = unknown;
+    reply.error.reason = Reason::key_expired;
+  }
   if (reply.error.kind == sql) reply.error.sqlite_code = kSqliteFull;  // The key has no room.
   if (auto state = sql::stream_state_in(known)) {
     reply.state = std::move(*state);
@@ -101,8 +104,9 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
     return drop_transaction(guest);
   }
   if (!progress.shortage.empty()) {
-    running.reply = failed_step(
-        {StreamError::Kind::aborted, "the transaction had no effect: " + progress.shortage});
+    running.reply = failed_step({.kind = StreamError::Kind::aborted,
+                                 .text = "the transaction had no effect: " + progress.shortage,
+                                 .reason = Reason::limit});
     return drop_transaction(guest);
   }
   if (progress.conflict) {
@@ -221,10 +225,11 @@ StepReply StepServer::conflict_reply(const Transaction& transaction, bool is_ove
       return failed_step(
           conflict_error("the transaction was rolled back because " + changed + remedy));
     case Cause::idle:
-      return failed_step({StreamError::Kind::timed_out,
-                          "the transaction was rolled back because it was idle for " +
-                              to_string(options_.idle_timeout) +
-                              " (-transaction-idle-timeout), and " + changed});
+      return failed_step({.kind = StreamError::Kind::timed_out,
+                          .text = "the transaction was rolled back because it was idle for " +
+                                  to_string(options_.idle_timeout) +
+                                  " (-transaction-idle-timeout), and " + changed,
+                          .reason = Reason::idle});
     case Cause::other_idle:
       return failed_step({StreamError::Kind::timed_out,
                           "the transaction was rolled back because it gave way when another one "

@@ -285,7 +285,10 @@ void StepServer::on_idle_holder(Guest& guest) {
       recorded.size() == 1 &&
       sql::write_lock_of(sql_of(recorded.front().command)) != sql::WriteLock::none;
   if (guest.transaction->can_repeat() && !is_only_lock) return suspend(guest, Cause::idle);
-  abort(guest, time_out_error("was idle for", options_.idle_timeout, "-transaction-idle-timeout"));
+  StreamError why =
+      time_out_error("was idle for", options_.idle_timeout, "-transaction-idle-timeout");
+  why.reason = Reason::idle;
+  abort(guest, std::move(why));
 }
 
 void StepServer::status_changed() {

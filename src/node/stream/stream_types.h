@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/outcome.h"
 #include "base/time.h"
 #include "node/read/read_session.h"
 #include "sql/stream.h"
@@ -38,8 +39,16 @@ struct StreamError {
   };
   Kind kind = Kind::sql;
   std::string text = {};
-  int sqlite_code = 0;        // Extended. 0 if there is none.
-  bool is_transient = false;  // The cause, such as a leadership transfer, is about to pass.
+  int sqlite_code = 0;           // Extended. 0 if there is none.
+  bool is_transient = false;     // The cause, such as a leadership transfer, is about to pass.
+  Reason reason = Reason::none;  // It is not encoded, and travels in a header (step_link.cc).
+
+  // SQLite has found no memory or disk space.
+  [[nodiscard]] bool is_shortage() const {
+    constexpr int kNoMemory = 7;
+    constexpr int kFull = 13;
+    return sqlite_code == kNoMemory || sqlite_code == kFull;
+  }
 };
 
 // The result of an outcome is never an sql::SqlError.

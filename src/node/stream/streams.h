@@ -68,7 +68,7 @@ class Streams {
     std::string client = {};  // Likewise.
     // Called once the stream is closed and has no request, with the reason. It may be called inside
     // any member function, and must not call back. May be empty.
-    std::function<void(const std::string& reason)> on_closed = {};
+    std::function<void(const StreamError& reason)> on_closed = {};
   };
 
   Streams(env::Env env, StreamOptions options, RequestSeeds seeds, Parts parts);

@@ -188,6 +188,7 @@ void Execution::on_executed(Step step) {
   if (!step.executed) {
     // An interrupted write that nobody has stopped runs again.
     Error& error = step.executed.error();
+    error.reason = outcome_of_write(error).reason;
     // As when it holds the executor, a stream does not send a statement again that has failed here.
     if (!batch_->writes.empty() && batch_->writes.front().stream && error.code != Errc::cancelled &&
         error.code != sql::kNeedsHold)
@@ -354,9 +355,10 @@ void Execution::watch() {
     if (batch.writes[i].is_abandoned(now)) stop(i, client_disconnected());
   if (time_limit_ > Duration::zero() && now - batch.position_since >= time_limit_ &&
       batch.position < batch.writes.size())
-    stop(batch.position,
-         {Errc::invalid, "execute timeout: the write ran for more than " + to_string(time_limit_) +
-                             " (-write-timeout) and was rolled back"});
+    stop(batch.position, {.code = Errc::invalid,
+                          .text = "execute timeout: the write ran for more than " +
+                                  to_string(time_limit_) + " (-write-timeout) and was rolled back",
+                          .reason = Reason::limit});
   // Between two entries of a run no job may be under way that would notice.
   if (!is_busy_ && batch.writes.size() == 1 && batch.writes.front().stop) {
     discard(*batch.writes.front().stop);

@@ -76,7 +76,10 @@ void Execution::on_held_step(HeldStep step, ProgressFn done) {
   if (is_discarded()) return;
   Write& write = batch_->writes.front();
   if (!step.progress) {
-    if (!write.stop) write.stop = {Errc::invalid, std::move(step.progress).error().text};
+    const Error& error = step.progress.error();
+    if (!write.stop)
+      write.stop = {
+          .code = Errc::invalid, .text = error.text, .reason = outcome_of_write(error).reason};
     return end_hold();
   }
   for (const std::string& warning : step.progress->warnings)

@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/outcome_texts.h"
 #include "node/common/types.h"
 #include "sql/stream/batched_statement.h"
 
@@ -62,13 +63,14 @@ inline Error client_disconnected() {
   return {Errc::invalid, "the write was rolled back because its client disconnected"};
 }
 inline Error write_cancelled() {
-  return {Errc::invalid, "the write was cancelled by an operator and rolled back"};
+  return {.code = Errc::invalid,
+          .text = "the write was cancelled by an operator and rolled back",
+          .reason = Reason::by_operator};
 }
 
 // Errc::busy and Errc::no_space can mean that the leader takes no writes at present, or that this
-// write ran and found no memory or disk space. The response to a forwarded write carries only the
-// text, so the second kind has this suffix, from which the forwarding node restores the flag.
-inline constexpr std::string_view kFailedInExecution = " (rolled back)";
+// write ran and found no memory or disk space. A forwarding node of release 0.6.0 or earlier
+// recognizes the second kind by its suffix.
 inline Error as_execution_failure(Error error) {
   error.failed_in_execution = error.code == Errc::busy || error.code == Errc::no_space;
   if (error.failed_in_execution) error.text += kFailedInExecution;

@@ -16,6 +16,7 @@
 #include "sim/apptest/workload/sql_text.h"
 #include "sim/check/history/printable.h"
 #include "sim/machine/trace.h"
+#include "sim/oracles/errors.h"
 #include "sim/report/client_errors.h"
 #include "wire/command.h"
 
@@ -32,12 +33,10 @@ constexpr std::size_t kRequestTextBytes = 4U << 10U;
 constexpr std::size_t kQueryBodyBytesMax = 16U << 10U;
 constexpr std::size_t kStatementsScannedMax = 1'000;
 
-// docs/guide/consistency.md and transactions.md list these errors.
-constexpr auto kUnknownOutcomes = std::to_array<std::string_view>(
-    {"may or may not take effect", "leadership lost", "OUTCOME_UNKNOWN", "BATON_REUSED"});
-constexpr auto kTransientFailures =
-    std::to_array<std::string_view>({"leader not found", "\"stale read", "STREAM_EXPIRED",
-                                     "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE"});
+// Codes of Hrana's errors, from docs/guide/transactions.md.
+constexpr auto kUnknownCodes = std::to_array<std::string_view>({"OUTCOME_UNKNOWN", "BATON_REUSED"});
+constexpr auto kTransientCodes = std::to_array<std::string_view>(
+    {"STREAM_EXPIRED", "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE"});
 
 // The beginnings of queries of Ruby's driver, of clients/c/own_names.cc and quoting.cc, and of the
 // checks of the database's path.
@@ -385,17 +384,25 @@ void describe_response(const api::Response* response, RequestRecord& record) {
   std::string error =
       unescaped_json(string_after(body, record.is_hrana ? "\"message\":" : "\"error\":"));
   if (error.empty() && response->status >= 400) error = body;
-  const auto mentions = [&](const auto& texts) {
-    return !error.empty() && std::ranges::any_of(texts, [body](std::string_view text) {
-      return body.contains(text);
-    });
+  // A quote inside a JSON string is escaped, so this finds only the member of an error.
+  const auto has_code = [&](const auto& codes) {
+    return record.is_hrana && !error.empty() &&
+           std::ranges::any_of(codes, [body](std::string_view code) {
+             return body.contains(fmt::format(R"("code":"{}")", code));
+           });
   };
+  const std::optional<ErrorEffect> effect = effect_of_header(*response);
+  // With status 200, this is a read that is stale or has timed out.
+  const bool is_refused =
+      effect == ErrorEffect::none &&
+      (response->status == 200 ? record.access.writes.empty() : response->status == 500);
   record.outcome = check::Outcome::ok;
-  if (response->status == 503 || response->status == 408 || mentions(kTransientFailures))
+  if (response->status == 503 || response->status == 408 || is_refused || has_code(kTransientCodes))
     record.outcome = check::Outcome::fail;
   if (record.is_conflict && record.has_fault(AppFaultKind::abort_transaction))
     record.outcome = check::Outcome::fail;
-  if (mentions(kUnknownOutcomes)) record.outcome = check::Outcome::info;
+  if (effect == ErrorEffect::unknown || has_code(kUnknownCodes))
+    record.outcome = check::Outcome::info;
   record.result = std::to_string(response->status);
   if (!error.empty()) record.result += " " + on_one_line(error, kResultBytesShown);
 }

@@ -219,7 +219,7 @@ void OwnedStream::abort(StreamError why) {
   const bool fails_request = had_written && request_ && request_->has_unsealed_commit;
   if (fails_request && request_->end) request_->end = std::unexpected(why);
   if (!closed_ && (fails_request || (had_written && state_.has_connection)))
-    closed_ = {ErrorKind::closed, std::move(why.text)};
+    closed_ = {.kind = ErrorKind::closed, .text = std::move(why.text), .reason = why.reason};
   release_leader();
 }
 
@@ -260,8 +260,9 @@ bool OwnedStream::check_limits() {
   };
   const auto time_out = [&](Duration limit) {
     if (!was_idle_for(limit)) return false;
-    abort({ErrorKind::timed_out,
-           "the transaction was rolled back because it was idle for " + to_string(limit)});
+    abort({.kind = ErrorKind::timed_out,
+           .text = "the transaction was rolled back because it was idle for " + to_string(limit),
+           .reason = Reason::idle});
     return true;
   };
   if (statement_ && request_->given.client != nullptr && request_->given.client->has_ended() &&
@@ -276,7 +277,9 @@ bool OwnedStream::check_limits() {
            time_out(options.idle_timeout + options.read_idle_timeout);
   if (snapshot_ && time_out(options.read_idle_timeout)) return true;
   if (!was_idle_for(options.stream_idle_timeout)) return false;
-  close({ErrorKind::closed, "it was idle for " + to_string(options.stream_idle_timeout)});
+  close({.kind = ErrorKind::closed,
+         .text = "it was idle for " + to_string(options.stream_idle_timeout),
+         .reason = Reason::idle});
   return true;
 }
 
@@ -285,7 +288,7 @@ void OwnedStream::retire() {
   CHECK(is_finished());
   check_invariants();
   release_snapshot();
-  if (owner_.on_closed) owner_.on_closed(closed_->text);
+  if (owner_.on_closed) owner_.on_closed(*closed_);
 }
 
 // --- Reads
@@ -520,8 +523,9 @@ void OwnedStream::apply_done(const Step& step, StepReply reply, Term term) {
                                 ? statement_->control
                                 : sql::transaction_control_of(sql_of(step.commands[count - 1]));
     if (is_unforeseen_rollback(control, last))
-      fail_transaction(
-          {ErrorKind::aborted, "the transaction was rolled back: " + last.error().text});
+      fail_transaction({.kind = ErrorKind::aborted,
+                        .text = "the transaction was rolled back: " + last.error().text,
+                        .reason = last.error().is_shortage() ? Reason::limit : Reason::none});
     else
       end_transaction(last && control != Control::rollback);
   }
@@ -574,7 +578,7 @@ void OwnedStream::apply_failure(const Step& step, StreamError why, bool has_lost
   const bool fails_request = fails_key || (is_unknown && step.commands.size() > 1);
   if (fails_request && request_->end) request_->end = std::unexpected(why);
   if ((is_unknown || fails_key || (has_lost_connection && state_.has_connection)) && !closed_)
-    closed_ = {ErrorKind::closed, why.text};
+    closed_ = {.kind = ErrorKind::closed, .text = why.text, .reason = why.reason};
   if (!has_statement) return;
   reply(control == Control::rollback || has_begun ? StatementReply()
                                                   : std::unexpected(std::move(why)));

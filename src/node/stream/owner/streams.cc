@@ -14,7 +14,6 @@
 #include "node/stream/step_link.h"
 #include "node/stream/step_server.h"
 #include "node/write/forwarder.h"
-#include "sql/idempotency/dated_key.h"
 
 namespace lockstep::node {
 namespace {
@@ -204,7 +203,7 @@ void Streams::find_key(StreamRequest request, std::optional<StreamId> fenced, Re
     close(id, "the key was looked up");
     // Whatever has interrupted the lookup says nothing about the first request.
     if (!end && end.error().kind != Kind::key_taken && end.error().kind != Kind::sql &&
-        end.error().kind != Kind::repeated && end.error().text != sql::kKeyExpiredError)
+        end.error().kind != Kind::repeated && end.error().reason != Reason::key_expired)
       end = std::unexpected(StreamError{
           Kind::busy, "the leader could not look up the Idempotency-Key; send the request again"});
     done(std::move(end));
