@@ -1,6 +1,7 @@
 // Requests to the node that served the page, and what its user is permitted to do.
 import {oneLine} from './format.js';
 import {parseJson} from './json.js';
+import {OUTCOME_HEADER, outcomeOf} from './outcome.js';
 import {effectOf} from './sql.js';
 import {InvalidText, decodeValue} from './values.js';
 
@@ -14,7 +15,15 @@ import {InvalidText, decodeValue} from './values.js';
  * @property {Value} [last_insert_id]
  * @property {string} [error]
  */
-/** @typedef {{results: Result[], error?: string, time?: Value, truncated: boolean}} Results */
+/** @typedef {import('./outcome.js').Outcome} Outcome */
+/**
+ * @typedef {object} Results
+ * @property {Result[]} results
+ * @property {string} [error] The failure of the whole request.
+ * @property {Outcome} [outcome] Is set together with `error`.
+ * @property {Value} [time]
+ * @property {boolean} truncated
+ */
 /** @typedef {'status' | 'query' | 'execute' | 'backup' | 'load' | 'leader-ops'} Permission */
 
 /** The page stops reading a response of SQL statements at this size. */
@@ -40,14 +49,23 @@ export class RequestError extends Error {
   /**
    * @param {number} status 0 if no complete response arrived.
    * @param {string} body
+   * @param {string | null} outcomeHeader
    */
-  constructor(status, body = '') {
+  constructor(status, body = '', outcomeHeader = null) {
     if (status === 0) super('The node did not respond.');
     else if (status === 401) super(body.trim() || 'The node refused the password, or the user lacks the permission.');
     else super(`${body.trim().slice(0, 2000) || 'The request failed'} (HTTP ${status})`);
     this.status = status;
+    this.outcome = outcomeOf(status, outcomeHeader, body);
   }
 }
+
+/**
+ * Any other error, such as a response that cannot be parsed, leaves the outcome unknown.
+ * @param {unknown} error
+ * @returns {Outcome}
+ */
+export const outcomeOfError = error => error instanceof RequestError ? error.outcome : 'unknown';
 
 /** @param {unknown} error */
 export const messageOf = error => error instanceof Error ? error.message : String(error);
@@ -77,7 +95,7 @@ export async function request(url, options = {}) {
   });
   if (response.ok) return response;
   if (response.status === 401 && !url.startsWith(urlOf('console/'))) sessionEvents.dispatchEvent(new Event('refused'));
-  throw new RequestError(response.status, await response.text().catch(() => ''));
+  throw new RequestError(response.status, await response.text().catch(() => ''), response.headers.get(OUTCOME_HEADER));
 }
 
 /**
@@ -148,6 +166,7 @@ export async function runSql(endpoint, statements, parameters = {}, signal) {
   const truncated = bytes > RESULT_BYTES_MAX;
   /** @type {Results} */
   const parsed = {results: [], ...parseJson(text, truncated), truncated};
+  if (parsed.error) parsed.outcome = outcomeOf(response.status, response.headers.get(OUTCOME_HEADER), parsed.error);
   if (truncated) {
     // The last row, or the last result if it has no rows yet, may be incomplete.
     const last = parsed.results[parsed.results.length - 1];
@@ -160,14 +179,13 @@ export async function runSql(endpoint, statements, parameters = {}, signal) {
 }
 
 /**
- * Runs the console's own statements and returns the rows of each. Throws on any error.
- * @param {'query' | 'execute'} endpoint
+ * Runs the console's own queries and returns the rows of each. Throws on any error.
  * @param {string[]} statements
  * @param {Record<string, string | boolean>} parameters
  * @param {AbortSignal} [signal]
  */
-export async function rowsOf(endpoint, statements, parameters = {}, signal) {
-  const {results, error, truncated} = await runSql(endpoint, statements, parameters, signal);
+export async function rowsOf(statements, parameters = {}, signal) {
+  const {results, error, truncated} = await runSql('query', statements, parameters, signal);
   const failure = error || results.map(result => result.error).find(Boolean);
   if (failure || truncated) throw new Error(failure || 'The result is too large to show.');
   /** @param {Value} value */

@@ -1,16 +1,17 @@
 // The Query view: runs the editor's statements as one request and shows the result of each.
-import {RESULT_BYTES_MAX, RequestError, may, messageOf, runSql} from './api.js';
+import {RESULT_BYTES_MAX, may, messageOf, outcomeOfError, runSql} from './api.js';
 import {button, checkbox, div, fill, h, label, notice, select, span} from './dom.js';
 import {createEditor} from './editor.js';
 import {count, duration, oneLine, plural, size, visible} from './format.js';
 import {grid} from './grid.js';
 import {createHistory} from './history.js';
+import {ADVICE} from './outcome.js';
 import {countsRows, effectOf, splitStatements} from './sql.js';
 import {remembered} from './storage.js';
 
 /** Of a longer script, only the failures and the last results are shown, up to this many each. */
 const RESULTS_SHOWN_MAX = 50;
-const UNKNOWN_OUTCOME = 'A write may or may not have taken effect, so check before you run it again.';
+const FAILURE_STATUS = {none: 'Failed', unknown: 'Outcome unknown', executed: 'Committed with an error'};
 
 /** @type {((sql: string) => void) | null} */
 let runText = null;
@@ -34,14 +35,19 @@ function outcome(statement, result) {
   return div('muted', `${plural(result.rows_affected, 'row')} changed.`);
 }
 
-/** @param {string[]} statements @param {import('./api.js').Results} response @param {boolean} isTransaction */
-function resultCards(statements, {results, error, truncated}, isTransaction) {
+/**
+ * @param {string[]} statements
+ * @param {import('./api.js').Results} response
+ * @param {boolean} isTransaction
+ * @param {string} advice Follows the error of the whole request.
+ */
+function resultCards(statements, {results, error, truncated}, isTransaction, advice) {
   const numbered = results.map((result, i) => ({result, i}));
   const failed = numbered.filter(({result}) => result.error);
   const chosen = new Set([...failed.slice(0, RESULTS_SHOWN_MAX), ...numbered.slice(-RESULTS_SHOWN_MAX)]);
-  const isPartlyDone = failed.length > 0 && statements.length > 1;
+  const isPartlyDone = !error && failed.length > 0 && statements.length > 1;
   return [
-    error ? notice('bad', visible(error)) : null,
+    error ? notice('bad', visible(error), advice && ` ${advice}`) : null,
     isPartlyDone && notice('warn', isTransaction ? 'A statement failed, so the transaction changed nothing.' :
       `${count(failed.length)} of ${plural(statements.length, 'statement')} failed. The others still ran.`),
     truncated && notice('warn', `The response is larger than ${size(RESULT_BYTES_MAX)}, so the table and its ` +
@@ -92,15 +98,16 @@ export function queryView() {
     output.classList.add('stale');
     try {
       const response = await runSql(endpoint, statements, parameters, signal);
-      fill(output, ...resultCards(statements, response, parameters.transaction));
+      const effect = endpoint === 'query' ? 'none' : response.outcome || 'none';
+      fill(output, ...resultCards(statements, response, parameters.transaction, ADVICE[effect]));
       const hasFailed = response.error || response.results.some(result => result.error);
-      status.textContent = (hasFailed ? 'Failed' : 'Finished') +
+      status.textContent = (hasFailed ? FAILURE_STATUS[effect] : 'Finished') +
         (response.time ? ` in ${duration(Number(String(response.time)))}` : '');
     } catch (error) {
-      const isUnknown = endpoint !== 'query' && !(error instanceof RequestError && error.status > 0);
+      const effect = endpoint === 'query' ? 'none' : outcomeOfError(error);
       fill(output, notice(signal.aborted ? 'warn' : 'bad',
-        signal.aborted ? 'Stopped.' : visible(messageOf(error)), isUnknown && ` ${UNKNOWN_OUTCOME}`));
-      status.textContent = signal.aborted ? 'Stopped' : 'Failed';
+        signal.aborted ? 'Stopped.' : visible(messageOf(error)), ADVICE[effect] && ` ${ADVICE[effect]}`));
+      status.textContent = signal.aborted ? 'Stopped' : FAILURE_STATUS[effect];
     }
     running = null;
     output.classList.remove('stale');

@@ -1,7 +1,8 @@
 // The restore form. The browser streams the file from disk, and the page reads only its beginning.
-import {RequestError, messageOf, urlOf} from './api.js';
+import {RequestError, messageOf, outcomeOfError, urlOf} from './api.js';
 import {ask, button, checkbox, div, h, label, span} from './dom.js';
 import {oneLine, size, visible} from './format.js';
+import {OUTCOME_HEADER, outcomeOf} from './outcome.js';
 import {createTransfer} from './transfer.js';
 
 const SQLITE_HEADER = 'SQLite format 3\0';
@@ -28,7 +29,7 @@ async function kindOf(file) {
  * @param {File} file
  * @param {AbortSignal} signal
  * @param {(bytes: number) => void} onProgress
- * @returns {Promise<string>}
+ * @returns {Promise<XMLHttpRequest>} It has status 200.
  */
 function upload(url, file, signal, onProgress) {
   return new Promise((resolve, reject) => {
@@ -36,8 +37,8 @@ function upload(url, file, signal, onProgress) {
     request.open('POST', url);
     request.setRequestHeader('Content-Type', 'application/octet-stream');
     request.upload.addEventListener('progress', event => onProgress(event.loaded));
-    request.addEventListener('loadend', () => request.status === 200 ? resolve(request.responseText) :
-      reject(new RequestError(request.status, request.responseText)));
+    request.addEventListener('loadend', () => request.status === 200 ? resolve(request) :
+      reject(new RequestError(request.status, request.responseText, request.getResponseHeader(OUTCOME_HEADER))));
     signal.addEventListener('abort', () => request.abort());
     request.send(file);
   });
@@ -72,6 +73,13 @@ export function restoreForm() {
     }
   }
 
+  /** @param {string} cause @param {import('./outcome.js').Outcome} outcome */
+  function showFailure(cause, outcome) {
+    if (outcome === 'none') transfer.end('bad', `The restore failed: ${cause}`);
+    else if (outcome === 'executed') transfer.end('warn', `All or part of the file was loaded: ${cause}`);
+    else transfer.end('warn', `${cause} If the whole file had arrived, it may have been restored.`);
+  }
+
   async function restore() {
     const file = input.files && input.files[0];
     if (!file || transfer.isActive()) return;
@@ -85,16 +93,16 @@ export function restoreForm() {
     if (!isConfirmed) return;
     const signal = transfer.begin();
     try {
+      const response = await upload(url, file, signal, bytes => bytes < file.size ?
+        transfer.advance(bytes, file.size) : transfer.wait('Uploaded. The leader is checking and loading the file…'));
       /** @type {import('./api.js').Results} */
-      const {results = [], error} = JSON.parse(await upload(url, file, signal, bytes => bytes < file.size ?
-        transfer.advance(bytes, file.size) : transfer.wait('Uploaded. The leader is checking and loading the file…')));
-      const failure = error || results.map(result => result.error).find(Boolean);
-      if (failure) transfer.end('bad', `The restore failed: ${visible(failure)}`);
+      const {results = [], error} = JSON.parse(response.responseText);
+      const failure = results.map(result => result.error).find(Boolean);
+      if (error) showFailure(visible(error), outcomeOf(200, response.getResponseHeader(OUTCOME_HEADER), error));
+      else if (failure) showFailure(visible(failure), 'none');
       else transfer.end('good', `Restored ${name}.`);
     } catch (error) {
-      const cause = signal.aborted ? 'Cancelled.' : visible(messageOf(error));
-      if (error instanceof RequestError && error.status > 0) transfer.end('bad', `The restore failed: ${cause}`);
-      else transfer.end('warn', `${cause} If the whole file had arrived, it may have been restored.`);
+      showFailure(signal.aborted ? 'Cancelled.' : visible(messageOf(error)), outcomeOfError(error));
     }
   }
 

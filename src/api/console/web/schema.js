@@ -1,8 +1,9 @@
 // The Schema view: the tables and views, and the columns, indexes and triggers of the chosen one.
-import {may, messageOf, rowsOf} from './api.js';
+import {may, messageOf, outcomeOfError, rowsOf, runSql} from './api.js';
 import {ask, button, card, div, fill, h, notice, span, table, tableRow} from './dom.js';
 import {coloured} from './editor.js';
 import {oneLine, plural, visible} from './format.js';
+import {ADVICE} from './outcome.js';
 import {openInEditor} from './query.js';
 import {quoteName, quoteText} from './sql.js';
 
@@ -17,7 +18,7 @@ const LISTED_MAX = 1000;
  */
 async function read(sql, signal) {
   /** @param {string} level */
-  const at = async level => (await rowsOf('query', [sql], {level}, signal))[0];
+  const at = async level => (await rowsOf([sql], {level}, signal))[0];
   return at('weak').catch(() => at('none'));
 }
 
@@ -44,7 +45,7 @@ async function columnsTable(name, signal) {
  */
 async function rowCount(name, signal) {
   try {
-    const [[[rows]]] = await rowsOf('query', [`SELECT count(*) FROM ${quoteName(name)}`],
+    const [[[rows]]] = await rowsOf([`SELECT count(*) FROM ${quoteName(name)}`],
       {level: 'none', db_timeout: '2s'}, signal);
     return plural(Number(rows), 'row');
   } catch (error) {
@@ -77,7 +78,12 @@ export function schemaView() {
     return may('execute') && button(`Drop ${type}`, async () => {
       const warning = div('stack', h('pre', {}, visible(sql)), h('p', {}, 'This cannot be undone.'));
       if (!await ask(`Drop this ${type} on all nodes?`, warning, `Drop ${type}`)) return;
-      await rowsOf('execute', [sql]).then(load, error => fill(trouble, notice('bad', visible(messageOf(error)))));
+      /** @param {string} text @param {import('./outcome.js').Outcome} outcome */
+      const fail = (text, outcome) => fill(trouble, notice('bad', `${visible(text)} ${ADVICE[outcome]}`));
+      await runSql('execute', [sql]).then(({results, error, outcome = 'none'}) => {
+        const failure = error || results.map(result => result.error).find(Boolean);
+        return failure ? fail(failure, outcome) : load();
+      }, error => fail(messageOf(error), outcomeOfError(error)));
     }, 'small danger');
   }
 
