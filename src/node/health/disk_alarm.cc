@@ -13,7 +13,7 @@
 namespace lockstep::node {
 namespace {
 
-// With less room than this, a write with an idempotency key is refused whatever its size.
+// With less room than this, a write with an idempotency key is refused unless it is a deletion.
 constexpr std::uint64_t kExhaustedBytes = 1280U << 10U;
 // If the file can grow by more, or by a tenth of its disk, a refusal is the fault of the write.
 constexpr std::uint64_t kHealthyGrowthBytes = 64U << 20U;
@@ -64,18 +64,25 @@ void DiskAlarm::update_refusals(const Sample& sample) {
 }
 
 // If a load fits beside the database, so does a VACUUM, and so does -auto-restore in its place.
+// A backup has the free pages too, but VACUUM writes only the pages in use.
 void DiskAlarm::update_capacity(const Sample& sample) {
   const std::uint64_t database = std::uint64_t{sample.database.pages} * wire::kPageSize;
   const std::uint64_t used = sample.disk_bytes - std::min(sample.disk_bytes, sample.writable_bytes);
   status_.needed_bytes = sample.disk_bytes == 0 ? 0 : used + sql::kCopiesOfLoad * database;
   status_.capacity_warning.clear();
   if (status_.needed_bytes <= sample.disk_bytes) return;
+  const std::uint64_t unused =
+      std::min(database, std::uint64_t{sample.database.free_pages} * wire::kPageSize);
+  const bool can_vacuum = used + sql::kCopiesOfLoad * (database - unused) <= sample.disk_bytes;
   status_.capacity_warning = fmt::format(
-      "the database of {} is too large to be restored or vacuumed safely on this disk of {}, of "
-      "which {} are in use. Grow the disk to more than {}, or shrink the database. Until then, a "
-      "recovery may need `lockstep import`",
-      sql::disk_size_text(database), sql::disk_size_text(sample.disk_bytes),
-      sql::disk_size_text(used), sql::disk_size_text(status_.needed_bytes));
+      "the database of {} is too large to be restored {}safely on this disk of {}, of which {} are "
+      "in use. {}. Until then, a recovery may need `lockstep import`",
+      sql::disk_size_text(database), can_vacuum ? "" : "or vacuumed ",
+      sql::disk_size_text(sample.disk_bytes), sql::disk_size_text(used),
+      can_vacuum ? fmt::format("Run VACUUM, which fits on this disk and releases {} of free pages",
+                               sql::disk_size_text(unused))
+                 : fmt::format("Grow the disk to more than {}, or shrink the database",
+                               sql::disk_size_text(status_.needed_bytes)));
   const TimePoint now = env_.clock.now();
   if (capacity_logged_at_ && now - *capacity_logged_at_ < kCapacityLogInterval) return;
   capacity_logged_at_ = now;

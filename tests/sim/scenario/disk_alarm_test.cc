@@ -96,5 +96,16 @@ TEST_F(DiskAlarm, warns_before_a_vacuum_fails_and_names_a_size_that_suffices) {
   EXPECT_TRUE(works("VACUUM")) << response_;
 }
 
+TEST_F(DiskAlarm, advises_a_vacuum_once_the_pages_in_use_fit) {
+  while (disk().capacity_warning.empty()) ASSERT_TRUE(insert(700'000)) << response_;
+  EXPECT_TRUE(disk().capacity_warning.contains("or vacuumed safely")) << disk().capacity_warning;
+  for (int row = 2; row <= 8; ++row)
+    ASSERT_TRUE(works("DELETE FROM kept WHERE rowid = " + std::to_string(row))) << response_;
+  EXPECT_FALSE(disk().capacity_warning.contains("vacuumed")) << disk().capacity_warning;
+  EXPECT_TRUE(disk().capacity_warning.contains("Run VACUUM")) << disk().capacity_warning;
+  ASSERT_TRUE(works("VACUUM")) << response_;
+  EXPECT_EQ(disk().capacity_warning, "");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sim
