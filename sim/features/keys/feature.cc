@@ -1,5 +1,6 @@
-// The expiry of idempotency keys.
+// The expiry of idempotency keys, and their room on full disks.
 #include "sim/features/features.h"
+#include "sim/features/keys/full_disk_drill.h"
 #include "sim/features/keys/key_sender.h"
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
@@ -36,6 +37,7 @@ Feature keys_feature() {
       {"expiring_keys", [](std::uint64_t, const Swarm& swarm) { return swarm.expires_keys; },
        [](World& world, TimePoint until) { world.part<KeySender>().start(until); }},
   };
+  feature.drills = {{"full_disk_drill", 10, 1, nullptr, run_full_disk_drill}};
   return feature;
 }
 

@@ -105,10 +105,12 @@ Status BatchExecutor::enter_stream(const StreamWork& work, const wire::Room& roo
 Result<bool> BatchExecutor::look_up_keys(const StreamWork& work, StreamProgress& progress) {
   if (work.key_command.empty()) return false;
   // Room is checked only when something is stored, because the statements before may free pages.
+  // A fence is never refused for room: without it, the commit that it settles could still run.
   const CommandResult fence_answer;
-  const CommandResult* const to_store = work.remember       ? &*work.remember
-                                        : work.stores_fence ? &fence_answer
-                                                            : nullptr;
+  const bool checks_fence = work.stores_fence && LOCKSTEP_BUG(fence_needs_room);
+  const CommandResult* const to_store = work.remember  ? &*work.remember
+                                        : checks_fence ? &fence_answer
+                                                       : nullptr;
   TRY_ASSIGN(progress.known,
              session_->find_stream_key(work.key_command, work.key_digest, to_store));
   if (progress.known || work.fence_command.empty()) return false;

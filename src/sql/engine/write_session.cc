@@ -141,16 +141,53 @@ Status WriteSession::commit() {
   return {};
 }
 
+bool WriteSession::may_need_reserve(const wire::Command& command) const {
+  if (!KeyedAnswers::is_near_quota(context_.overlay.pages(), command.room.pages_max) ||
+      !runs_statements(command) || command.has_old_seed)
+    return false;
+  Deletion deletion;
+  for (const wire::Statement& statement : command.statements) deletion.add(statement.sql);
+  return deletion.frees_space();
+}
+
+// The session is destroyed after a failure, so the limit is set again only after a success.
+template <class Work>
+Status WriteSession::beyond_quota(bool lifts, Work work) {
+  if (!lifts || !pages_max_ || !KeyedAnswers::is_near_quota(context_.overlay.pages(), *pages_max_))
+    return work();
+  const std::string limit = "PRAGMA max_page_count=" + std::to_string(*pages_max_);
+  TRY(connection_->exec("PRAGMA max_page_count=4294967294"));
+  TRY(work());
+  return connection_->exec(limit.c_str());
+}
+
+Status WriteSession::make_key_table(bool may_exceed_quota) {
+  if (keys_->has_table()) return {};
+  TRY(beyond_quota(may_exceed_quota, [this] { return keys_->make_table(); }));
+  runner_->forget_schema();
+  return {};
+}
+
+Status WriteSession::store_key(const wire::Command& command, std::uint64_t digest,
+                               const CommandResult& result, bool may_exceed_quota, Batch& batch) {
+  TRY(begin());
+  return beyond_quota(may_exceed_quota, [&]() -> Status {
+    TRY_ASSIGN(const std::int64_t row, keys_->remember(command, digest, batch.at, result));
+    batch.key_rows.push_back(row);
+    return {};
+  });
+}
+
 Result<std::optional<CommandResult>> WriteSession::find_key(const wire::Command& command,
-                                                            std::uint64_t digest) {
+                                                            std::uint64_t digest,
+                                                            bool frees_space) {
   TRY_ASSIGN(auto known, keys_->find(command, digest));
   if (!known) {
-    TRY_ASSIGN(known, keys_->refusal_for_room(command, context_.overlay.pages(), nullptr));
+    TRY_ASSIGN(known,
+               keys_->refusal_for_room(command, context_.overlay.pages(), nullptr, frees_space));
   }
-  if (known || keys_->has_table()) return known;
-  TRY(keys_->make_table());
-  runner_->forget_schema();
-  return std::nullopt;
+  if (!known) TRY(make_key_table(frees_space));
+  return known;
 }
 
 Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& request,
@@ -162,8 +199,9 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
     return run_batched(request, command, shares, may_postpone, batch);
   const bool has_key = !command.key.empty();
   const std::uint64_t digest = has_key ? wire::request_digest(command, request.command) : 0;
+  const bool frees_space = has_key && may_need_reserve(command);
   if (has_key) {
-    TRY_ASSIGN(auto known, find_key(command, digest));
+    TRY_ASSIGN(auto known, find_key(command, digest, frees_space));
     if (known) return known;
   }
   auto result = interruptibly(request, command.db_timeout, may_postpone, [&] {
@@ -188,13 +226,17 @@ Result<std::optional<CommandResult>> WriteSession::run(const WriteRequest& reque
     TRY(commit());
     TRY(connection_->settings().use({}));
   }
+  if (frees_space) {
+    TRY_ASSIGN(const auto refusal,
+               keys_->refusal_for_room(command, context_.overlay.pages(), &**result, true));
+    if (refusal) return fail(Errc::over_quota, refusal->error);
+  }
   // The client sends a lost upload again, with the same key.
-  if (has_key && (*result)->code != LoadErrc::upload_lost) {
+  if (has_key && (*result)->code != LoadErrc::upload_lost &&
+      !(frees_space && LOCKSTEP_BUG(full_disk_skips_key))) {
     batch.changed_keys = true;
     TRY(ignore_references_to_keys());
-    TRY(begin());
-    TRY_ASSIGN(const std::int64_t row, keys_->remember(command, digest, batch.at, **result));
-    batch.key_rows.push_back(row);
+    TRY(store_key(command, digest, **result, frees_space, batch));
   }
   // A transaction stays open only if it holds the whole request. After a rollback, SQLite could
   // also reuse a page with the rejected rows still in it until the transaction ends.

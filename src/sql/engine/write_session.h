@@ -17,6 +17,7 @@
 #include "sql/exec/request_runner.h"
 #include "sql/exec/table_versions.h"
 #include "sql/executor.h"
+#include "sql/idempotency/deletion.h"
 #include "sql/idempotency/keyed_answers.h"
 #include "sql/pages/overlay.h"
 #include "sql/pages/rollback_journal.h"
@@ -110,7 +111,8 @@ class WriteSession {
   // dropped meanwhile.
   Status set_aside(bool is_undone);
   Status take_back();
-  // Stores `result` with the command's idempotency key, and leaves a transaction open.
+  // Stores `result` with the command's idempotency key, and leaves a transaction open. The caller
+  // has checked the room, so this may exceed the disk quota.
   Status remember(const wire::Command& command, std::uint64_t digest, const CommandResult& result,
                   Batch& batch);
 
@@ -128,7 +130,16 @@ class WriteSession {
                                                    const wire::Command& command, bool shares,
                                                    bool may_postpone, Batch& batch);
   Result<bool> look_up_keys(BatchedStatement& statement, const wire::Command& key);
-  Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest);
+  Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest,
+                                                bool frees_space);
+  // Whether the command is a deletion (sql/idempotency/deletion.h) near the disk quota.
+  [[nodiscard]] bool may_need_reserve(const wire::Command& command) const;
+  Status make_key_table(bool may_exceed_quota);
+  Status store_key(const wire::Command& command, std::uint64_t digest, const CommandResult& result,
+                   bool may_exceed_quota, Batch& batch);
+  // Calls `work`, which writes to the table of keys. If `lifts`, the disk quota does not apply.
+  template <class Work>
+  Status beyond_quota(bool lifts, Work work);
   Result<std::optional<CommandResult>> carry_out(const wire::Command& command, ClusterId cluster,
                                                  bool shares, const Batch& batch);
   Result<CommandResult> upload(const wire::Command& command, ClusterId cluster, const Batch& batch);
@@ -153,6 +164,8 @@ class WriteSession {
   bool has_set_up_extensions_ = false;      // On this connection.
   bool can_keep_settings_ = true;           // Those of the stream that has the connection.
   CounterState counters_at_begin_;          // Of the shared transaction.
+  // What the stream that has the connection has run. Absent unless it entered near the disk quota.
+  std::optional<Deletion> deletion_;
   // Present while the stream that has the connection is concurrent.
   struct Concurrent {
     RowChanges changes;

@@ -21,7 +21,8 @@ Result<bool> WriteSession::look_up_keys(BatchedStatement& statement, const wire:
   progress.is_fenced = stored_fence.has_value();
   if (progress.is_fenced) return false;
   // A stream that holds the executor checks the room after its statement, which may free pages.
-  TRY_ASSIGN(const auto refusal, keys_->refusal_for_room(key, context_.overlay.pages(), nullptr));
+  TRY_ASSIGN(const auto refusal,
+             keys_->refusal_for_room(key, context_.overlay.pages(), nullptr, false));
   if (refusal) return fail(kNeedsHold, "the database is nearly full");
   return true;
 }

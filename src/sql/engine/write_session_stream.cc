@@ -54,6 +54,8 @@ Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room
   can_keep_settings_ = can_keep_pragmas(state);
   TRY(prepare_for(settings, false, room, state.pragmas));
   runner_->take_changed_schema();  // leave_stream() asks only about the stream's own changes.
+  deletion_.reset();
+  if (KeyedAnswers::is_near_quota(context_.overlay.pages(), room.pages_max)) deletion_.emplace();
   concurrent_.reset();
   if (work.is_concurrent) concurrent_.emplace(RowChanges(*connection_));
   if (!LOCKSTEP_BUG(stream_counters_shared))
@@ -70,7 +72,8 @@ Result<std::optional<CommandResult>> WriteSession::find_stream_key(const std::st
   TRY_ASSIGN(const wire::Command decoded, wire::decode_command(command));
   TRY_ASSIGN(auto known, keys_->find(decoded, digest));
   if (known || to_store == nullptr) return known;
-  return keys_->refusal_for_room(decoded, context_.overlay.pages(), to_store);
+  return keys_->refusal_for_room(decoded, context_.overlay.pages(), to_store,
+                                 deletion_ && deletion_->frees_space());
 }
 
 Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Batch& batch) {
@@ -165,6 +168,7 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
   progress.cost += trace.cost + kStatementCost;
   // A rollback does not undo these two.
   const std::string_view sql = decoded.statements.front().sql;
+  if (deletion_) deletion_->add(sql);
   const bool attaches = begins_with_word(sql, "attach") || begins_with_word(sql, "detach");
   progress.repeatable =
       std::max(progress.repeatable, attaches ? Repeatable::never : trace.repeatable);
@@ -240,14 +244,8 @@ Status WriteSession::remember(const wire::Command& command, std::uint64_t digest
                               const CommandResult& result, Batch& batch) {
   batch.changed_keys = true;
   TRY(ignore_references_to_keys());
-  if (!keys_->has_table()) {
-    TRY(keys_->make_table());
-    runner_->forget_schema();
-  }
-  TRY(begin());
-  TRY_ASSIGN(const std::int64_t row, keys_->remember(command, digest, batch.at, result));
-  batch.key_rows.push_back(row);
-  return {};
+  TRY(make_key_table(true));
+  return store_key(command, digest, result, true, batch);
 }
 
 }  // namespace lockstep::sql

@@ -37,6 +37,10 @@ constexpr Tunable<std::size_t> kStoredResponseMax{"stored_response_bytes_max",
                                                   KeyedAnswers::kAnswerBytesMax};
 // What a key takes besides its answer, if every level of the table has to be split.
 constexpr std::uint64_t kSplitPages = 16;
+// The longest answer that may be stored beyond the quota, in the disks' reserve.
+constexpr std::size_t kReserveAnswerBytesMax = 64U << 10U;
+// Keys leave the last 4 MiB of the disks to the log. This is the Room::writes_max of that space.
+constexpr std::uint32_t kReserveWritesMin = (4U << 20U) / 4096 / kCopiesOfPage;
 // More than one, so that they become fewer after many came at once.
 constexpr Tunable<int> kForgottenAtOnce{"keys_expired_at_once", 3};
 
@@ -214,19 +218,30 @@ Result<bool> KeyedAnswers::may_have_dropped_key_after(LogIndex index) {
   return is_later;
 }
 
+bool KeyedAnswers::is_near_quota(std::uint64_t pages, std::uint64_t pages_max) {
+  return pages_max != 0 && pages + kPagesMax > pages_max;
+}
+
 // Free pages count as room, so that a stream which sends a key with every commit can delete rows
 // from a full database, and can write again afterwards. Release 0.1.0 did not count them.
+// A small deletion frees no whole page, so its key may take one from the reserve. Other writes must
+// not, because they would use the reserve up before an operator could delete anything.
 Result<std::optional<CommandResult>> KeyedAnswers::refusal_for_room(const wire::Command& command,
                                                                     std::uint64_t pages,
-                                                                    const CommandResult* answer) {
+                                                                    const CommandResult* answer,
+                                                                    bool frees_space) {
   const std::uint64_t pages_max = command.room.pages_max;
-  if (pages_max == 0 || pages + kPagesMax <= pages_max) return std::nullopt;
+  if (!is_near_quota(pages, pages_max)) return std::nullopt;
   if (!command.has_old_seed) {
+    const std::size_t bytes =
+        answer == nullptr ? 0 : std::min(encode_answer(*answer).size(), kStoredResponseMax());
+    const bool may_use_reserve = (frees_space && !LOCKSTEP_BUG(delete_needs_room_for_key)) ||
+                                 LOCKSTEP_BUG(every_key_uses_reserve);
+    const bool has_reserve =
+        command.room.writes_max == 0 || command.room.writes_max >= kReserveWritesMin;
+    if (may_use_reserve && has_reserve && bytes <= kReserveAnswerBytesMax) return std::nullopt;
     TRY_ASSIGN(const std::string free_pages, connection_.value_of("PRAGMA freelist_count"));
-    const std::uint64_t needed =
-        answer == nullptr
-            ? kPagesMax
-            : std::min(encode_answer(*answer).size(), kStoredResponseMax()) / 4000 + kSplitPages;
+    const std::uint64_t needed = answer == nullptr ? kPagesMax : bytes / 4000 + kSplitPages;
     if (pages + needed <= std::max(pages, pages_max) + std::stoull(free_pages)) return std::nullopt;
   }
   connection_.files().count_space_refusal();

@@ -50,11 +50,16 @@ class KeyedAnswers {
   // The answer to a command that is not to be carried out: it was before, or its key is another
   // one's. `digest`: wire::digest_of() it.
   Result<std::optional<CommandResult>> find(const wire::Command& command, std::uint64_t digest);
+  // Whether the longest answer could take a database of `pages` beyond `pages_max` (0: no limit).
+  static bool is_near_quota(std::uint64_t pages, std::uint64_t pages_max);
   // The error for a command whose key and answer do not fit the disk quota of a database of so many
   // pages. `answer` is null if the command has not run yet, and may then be of any size.
+  // A command that `frees_space` (deletion.h) may store a short answer beyond the quota, so the
+  // caller must ask again with the answer, and lift SQLite's limit for remember().
   Result<std::optional<CommandResult>> refusal_for_room(const wire::Command& command,
                                                         std::uint64_t pages,
-                                                        const CommandResult* answer);
+                                                        const CommandResult* answer,
+                                                        bool frees_space);
   // Whether there is a table. It has to be there before a command with a key is carried out.
   [[nodiscard]] bool has_table();
   // The schema has changed.

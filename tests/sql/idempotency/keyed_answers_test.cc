@@ -321,6 +321,55 @@ TEST_F(KeyedAnswersTest, free_pages_are_room_to_remember) {
   EXPECT_EQ(rig.database->status().pages, room.pages_max);
 }
 
+class KeysOnFullDisks : public KeyedAnswersTest {
+ protected:
+  void SetUp() override {
+    rig.run(
+        {"CREATE TABLE n AS WITH RECURSIVE c(v) AS (SELECT 1 UNION ALL SELECT v + 1 FROM c "
+         "LIMIT 100) SELECT v FROM c"});
+  }
+  // As on a real disk, the quota follows the size of a database that has exceeded it.
+  std::string run(const Text& sql, const std::string& key, std::uint32_t writes_max = 1'000) {
+    const wire::Room room{.pages_max = rig.database->status().pages, .writes_max = writes_max};
+    return rig.run({sql}, keyed(key, {.room = room}));
+  }
+  bool is_refused(const Text& sql, std::uint32_t writes_max = 1'000) {
+    return run(sql, "refused", writes_max).contains("no room to remember");
+  }
+  std::string count() { return rig.query({"SELECT count(*) AS v FROM n"}); }
+
+  static constexpr char kDeleteOne[] = "DELETE FROM n WHERE v = (SELECT min(v) FROM n)";
+};
+
+TEST_F(KeysOnFullDisks, a_small_delete_stores_its_key_beyond_the_quota_and_runs_once) {
+  const std::uint32_t pages = rig.database->status().pages;
+  for (int i = 0; i < 60; ++i) {
+    const std::string key = std::string(200, 'k') + std::to_string(i);
+    const std::string first = run(kDeleteOne, key);
+    EXPECT_FALSE(first.contains("full")) << first;
+    EXPECT_EQ(run(kDeleteOne, key), first);
+  }
+  EXPECT_EQ(count(), "v [] 40");
+  EXPECT_GT(rig.database->status().pages, pages + 2);
+}
+
+TEST_F(KeysOnFullDisks, other_writes_get_nothing_of_the_reserve) {
+  EXPECT_TRUE(is_refused(kAdd));
+  EXPECT_TRUE(is_refused("UPDATE n SET v = 'delete' /* DELETE */"));
+  EXPECT_TRUE(is_refused("DELETE FROM n WHERE v = 1; REPLACE INTO n VALUES (1)"));
+  const std::string grown = run("DELETE FROM n WHERE 0; UPDATE n SET v = zeroblob(9000)", "a");
+  EXPECT_TRUE(grown.contains("larger than the nodes' disks allow")) << grown;
+  EXPECT_EQ(rig.query({"SELECT sum(v) AS v FROM n"}), "v [] 5050");
+}
+
+TEST_F(KeysOnFullDisks, a_long_answer_or_an_exhausted_reserve_refuses_the_delete) {
+  EXPECT_TRUE(is_refused("DELETE FROM n WHERE v = 1 RETURNING zeroblob(70000)"));
+  EXPECT_TRUE(is_refused(kDeleteOne, 200));
+  EXPECT_EQ(count(), "v [] 100");
+  EXPECT_FALSE(is_refused("WITH old AS (SELECT 1) delete FROM n WHERE v IN old RETURNING 'into'"));
+  EXPECT_EQ(count(), "v [] 99");
+}
+
 // A change of the schema needs a commit of its own, so it undoes the batch that it is not first in.
 constexpr char kUndoesBatch[] = "CREATE TABLE large(v); DROP TABLE large";
 

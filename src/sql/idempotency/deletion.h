@@ -1,0 +1,21 @@
+// Deletion tells from SQL text whether a write is meant to free space: it has a DELETE or a DROP,
+// and no INSERT or REPLACE. On full disks, only such a write may store its idempotency key beyond
+// the disk quota. A wrong guess costs space or causes a refusal, and never affects data. Pure.
+#pragma once
+
+#include <string_view>
+
+namespace lockstep::sql {
+
+class Deletion {
+ public:
+  // Adds one or more statements of the write.
+  void add(std::string_view sql);
+  [[nodiscard]] bool frees_space() const { return deletes_ && !inserts_; }
+
+ private:
+  bool deletes_ = false;
+  bool inserts_ = false;
+};
+
+}  // namespace lockstep::sql
