@@ -24,7 +24,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: "The node is stopped, unreachable, or repairing its data directory. Read its log."
+          description: "The node is stopped, unreachable, repairing its data directory, or overwriting its database with a snapshot. Read its log."
 
       - alert: LockstepVoterUnreachable
         # This also covers a voter that is cut off, or that Prometheus no longer scrapes.
@@ -109,6 +109,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses writes for lack of disk space"
           description: "Grow the volumes, or delete rows in small batches. store.disks in GET /status has the free space of each node."
+
+      - alert: LockstepSnapshotDoesNotFit
+        # A corrupt node exports no metrics while it waits, so LockstepNodeDown fires for it instead.
+        expr: lockstep_snapshot_disk_needed_bytes > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} needs a disk of {{ $value | humanize1024 }}B to catch up"
+          description: "The node cannot install a snapshot. Read store.snapshot_space_warning in GET /status."
 
       - alert: LockstepCorruption
         # A new pod may repair its data before its first scrape, which the second line covers.

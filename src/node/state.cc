@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
+
 namespace lockstep::node {
 namespace {
 
@@ -121,7 +123,11 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
           env,
           {.run = run_number(rng),
            .piece_bytes = options.image_piece_bytes,
-           .election_timeout = options.raft.election_timeout},
+           .election_timeout = options.raft.election_timeout,
+           .space = {.self = options.self,
+                     .serves_snapshots = true,
+                     .obstacle = [this] { return obstacle_to_reuse(); },
+                     .permitted = [this](const ReusePermit& permit) { close_for_reuse(permit); }}},
           [this](const NodeId& to, wire::FrameBody body) { consensus.post(to, std::move(body)); },
           [this](auto fetched) {
             if (!failed) installer.fetched(std::move(fetched));
@@ -364,6 +370,24 @@ void Node::State::condemn(std::string why) {
         if (!condemned) return fail(std::move(condemned).error());
         end({End::Kind::repair, error});
       }));
+}
+
+std::string Node::State::obstacle_to_reuse() const {
+  if (consensus.identity().is_recovering() && !LOCKSTEP_BUG(reuse_during_recovery))
+    return kRecoveryObstacle;
+  // Its database may hold writes that the others have lost.
+  if (is_cast_out()) return "this node is out of service";
+  const auto& members = consensus.core().membership().members;
+  const auto is_peer = [this](const raft::Member& member) { return member.id != options.self; };
+  return std::ranges::any_of(members, is_peer) ? "" : "this node's log names no other node";
+}
+
+// A new leader may have sent the missing entries while the members were asked.
+void Node::State::close_for_reuse(const ReusePermit& permit) {
+  if (installer.busy() || !condemned_why.empty() || applier.applied() >= permit.confirmed) return;
+  end({End::Kind::reuse,
+       {Errc::no_space, "the snapshot does not fit beside the database"},
+       permit});
 }
 
 Scrubber::Listener Node::State::scrubber_listener() {

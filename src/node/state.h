@@ -65,6 +65,8 @@ struct Node::State {
   void drain_changed(bool is_active);
   void contradict();
   void condemn(std::string why);
+  [[nodiscard]] std::string obstacle_to_reuse() const;
+  void close_for_reuse(const ReusePermit& permit);
   void stop_applying(std::string why);
   Scrubber::Listener scrubber_listener();
   // The others can go on without it, and one of them can mend its database.

@@ -45,6 +45,7 @@ NodeStatus Node::State::status() const {
   status.temp_bytes_most = of_database.temp_bytes_most;
   status.disk_full = log_full || database_full;
   status.disk = room.status();
+  status.snapshot_shortage = fetcher.shortage();
   status.identity_warning = doorkeeper.identity_warning();
   status.removed = joiner.was_removed();
   status.was_member = joiner.was_member() || (readiness.caught_up() && joiner.is_settled());
@@ -219,6 +220,8 @@ std::optional<Error> Node::State::out_of_service() const {
 std::string Node::State::waits_for() const {
   if (!condemned_why.empty()) return "the database to close, so that a snapshot can replace it";
   if (out_of_service()) return "an operator: see store.out_of_service in /status";
+  if (const std::string& shortage = fetcher.shortage().warning; !shortage.empty())
+    return "a snapshot: " + shortage;
   if (database_full)
     return "free disk space: entry " + to_string(applier.applied().next()) +
            " and later entries cannot be applied";

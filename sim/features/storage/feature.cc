@@ -5,6 +5,7 @@
 #include "sim/features/storage/compaction_drill.h"
 #include "sim/features/storage/idle_check.h"
 #include "sim/features/storage/scrub_oracle.h"
+#include "sim/features/storage/small_disk_drill.h"
 #include "sim/features/storage/storage_watch.h"
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
@@ -61,7 +62,8 @@ Feature storage_feature() {
   feature.defences = {
 #include "sim/features/storage/defences.inc"
   };
-  feature.drills = {{"compaction_drill", 10, 3, configure_compaction_drill, run_compaction_drill}};
+  feature.drills = {{"compaction_drill", 10, 3, configure_compaction_drill, run_compaction_drill},
+                    {"small_disk_drill", 12, 3, configure_small_disk_drill, run_small_disk_drill}};
   feature.attach = [](World& world) {
     world.part<StorageWatch>();
     world.part<ScrubOracle>();

@@ -93,7 +93,10 @@ void World::check_opening(Machine& machine, const Status& started) {
         swarm_.asks_for_grounds ? life.rolled_back : machine.disk().tampered_with();
     const bool explained = (life.may_find_damage() || life.sync_failed || was_replaced) &&
                            excluded("repairs after injected corruption");
-    if (!explained) {
+    // The small disk drill checks that a node which says so raises no alarm.
+    const bool overwrites = machine.disk().space()->total_bytes < SimDisk::kUnbounded &&
+                            machine.why_repairing().starts_with("a snapshot is overwriting");
+    if (!explained && !overwrites) {
       violations_.report(queue_.now(), "repair started without a fault",
                          machine.name() + ": " + machine.why_repairing());
     }

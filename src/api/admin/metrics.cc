@@ -112,6 +112,10 @@ void write_storage(MetricsText& out, const node::NodeStatus& status) {
             "Size that the file system of the data directory needs for a restore or VACUUM of the "
             "present database. 0 if it reports no size.",
             status.disk.needed_bytes);
+  out.gauge("lockstep_snapshot_disk_needed_bytes",
+            "While a snapshot from another node waits for disk space, the size of file system with "
+            "which its transfer would begin. Otherwise 0.",
+            status.snapshot_shortage.disk_bytes);
   out.gauge("lockstep_wal_bytes", "Size of the SQLite WAL.", status.wal_bytes);
   out.gauge("lockstep_temp_bytes", "Size of the temporary files of running statements.",
             status.temp_bytes);

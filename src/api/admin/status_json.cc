@@ -269,6 +269,7 @@ std::string store_json(const node::NodeStatus& status, const StatusExtras& extra
       .boolean("removed", status.removed)
       .raw("scrub", scrub)
       .raw("settings", settings_json(status))
+      .text("snapshot_space_warning", status.snapshot_shortage.warning)
       .text("waits_for", status.waits_for)
       .raw("snapshot_store", snapshots_json(status, extras))
       .raw("sqlite3", sqlite_json(status, extras));

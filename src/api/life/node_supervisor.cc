@@ -28,6 +28,10 @@ constexpr Duration kForeignClusterCheck = seconds(3);
 // Members that have all moved may be started one after another.
 constexpr Duration kMovedMembersLookup = std::chrono::hours(24);
 constexpr unsigned kCountedJoinAttemptsMax = 100'000;
+constexpr const char* kReopeningText =
+    "reopening the database with the snapshot received from another node";
+constexpr const char* kOverwritingText =
+    "a snapshot is overwriting the database, because the disk has no room for both";
 
 // If the log is unreadable, it is unknown whether there are other members.
 std::string repair_advice(env::Disk& disk, const Error& damage) {
@@ -129,6 +133,7 @@ void NodeSupervisor::begin_incarnation() {
   runtime_ = process_.host.new_runtime();
   configure_node();
   if (damage_) return repair(*damage_);
+  if (reuse_) return reuse_database(*std::exchange(reuse_, std::nullopt));
   open();
 }
 
@@ -273,11 +278,17 @@ void NodeSupervisor::repair(const Error& damage) {
       both.text += "; it cannot be repaired: " + planned.error().text;
     return exit_with({both.code, both.text + repair_advice(process_.disk, both)});
   }
+  repair_ = std::move(*planned);
+  if (repair_->is_only_stale() && !LOCKSTEP_BUG(resumed_reuse_raises_alarm)) {
+    process_.log.write(LogLevel::info, "snapshot",
+                       "resuming the snapshot transfer that overwrites the database");
+    repair_reason_ = kOverwritingText;
+    return start_repair(false, {});
+  }
   if (!migrates) {
     process_.log.write(LogLevel::warning, "repair", "damaged storage: " + damage.text);
     ++repairs_begun_;
   }
-  repair_ = std::move(*planned);
   repair_reason_ = damage.text;
   const Duration pause = repair_pace_.pause_before(process_.clock.now());
   if (pause > Duration::zero())
@@ -286,6 +297,24 @@ void NodeSupervisor::repair(const Error& damage) {
         "storage is corrupt again soon after a repair; the disk may need replacing. The "
         "next repair begins in " +
             std::to_string(pause / seconds(1)) + " s");
+  start_repair(migrates, pause);
+}
+
+// The database is given up only after the repair has proved able to start.
+void NodeSupervisor::reuse_database(const node::End& end) {
+  auto planned = node::Repair::plan_reuse(node_env(), node_options_, end.permit);
+  if (!planned) {
+    const Error& error = planned.error();
+    if (error.code == Errc::no_space || error.code == Errc::io) return open_failed(error);
+    process_.log.write(LogLevel::warning, "snapshot", "keeping the database: " + error.text);
+    return open();
+  }
+  repair_ = std::move(*planned);
+  repair_reason_ = kOverwritingText;
+  start_repair(false, {});
+}
+
+void NodeSupervisor::start_repair(bool migrates, Duration pause) {
   repair_->start(
       [this, migrates](const Status& status) {
         // The repair cannot be destroyed inside its own callback.
@@ -298,7 +327,12 @@ void NodeSupervisor::repair(const Error& damage) {
 
 void NodeSupervisor::repair_finished(const Status& status, bool was_migration) {
   if (!status) return exit_with(status.error());
-  if (!was_migration) {
+  if (repair_->is_only_stale()) {
+    if (repair_->has_installed_snapshot()) {
+      ++snapshots_installed_;
+      process_.log.write(LogLevel::info, "node", kReopeningText);
+    }
+  } else if (!was_migration) {
     process_.log.write(LogLevel::info, "repair", "repair finished; reopening the database");
     damage_.reset();
     repair_pace_.ended(process_.clock.now());
@@ -353,8 +387,7 @@ void NodeSupervisor::node_ended(const node::End& end) {
       return process_.host.node_failed(end);
     case node::End::Kind::reopen:
       ++snapshots_installed_;
-      process_.log.write(LogLevel::info, "node",
-                         "reopening the database with the snapshot received from another node");
+      process_.log.write(LogLevel::info, "node", kReopeningText);
       break;
     case node::End::Kind::reuse:
       reuse_ = end;

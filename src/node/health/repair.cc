@@ -52,7 +52,10 @@ Repair::Repair(env::Env env, const NodeOptions& options)
           env,
           {.run = run_,
            .piece_bytes = options.image_piece_bytes,
-           .election_timeout = options.raft.election_timeout},
+           .election_timeout = options.raft.election_timeout,
+           .space = {.self = options.self,
+                     .obstacle = [this] { return obstacle_to_reuse(); },
+                     .permitted = [this](const ReusePermit& permit) { reuse_database(permit); }}},
           [this](const NodeId& to, wire::FrameBody body) { post(to, std::move(body)); },
           [this](auto fetched) { image_fetched(std::move(fetched)); }),
       freight_(
@@ -101,6 +104,7 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
   repair->since_ = vote.since;
   // What the log can be read for may be of before the last recovery.
   const auto& kept = vote.cluster;
+  repair->is_recovering_ = kept.recovering || options.recover_members.has_value();
   if (kept.recovering) repair->cluster_ = kept.recovered_from;
   if (!kept.id.is_nil()) repair->cluster_ = kept.id;
   if (original.code == Errc::needs_migration) {
@@ -141,6 +145,10 @@ Result<std::unique_ptr<Repair>> Repair::plan(env::Env env, const NodeOptions& op
   }
   // With nothing to mend, opening would fail again as it did, and so for ever.
   if (!repair->damage_ && !repair->database_damaged_) return std::unexpected(std::move(original));
+  // These names are what reuse_database_file() leaves.
+  repair->is_only_stale_ = !repair->damage_ && !damaged_database &&
+                           std::ranges::find(names, sql::kMainName) == names.end() &&
+                           std::ranges::find(names, sql::kStagedMain) != names.end();
   return repair;
 }
 
@@ -151,6 +159,7 @@ void Repair::start(DoneFn done, Duration pause) {
                    "waiting for the other nodes, because " + migration_->obstacle());
     return ticker_.poke();
   }
+  if (is_only_stale_) return ticker_.poke();
   env_.log.write(
       LogLevel::warning, "repair",
       damage_ ? "requesting the damaged Raft log entries from other nodes: " + damage_->text
@@ -247,7 +256,10 @@ void Repair::go_on() {
   if (working_) return;
   look_for_the_moved();
   if (migration_) return migrate();
-  overdue_.waits("still waiting for " + waits_for());
+  if (permit_) return reuse_database(*std::exchange(permit_, std::nullopt));
+  // The transfer of a large database is no reason for a warning, and a shortage has its own.
+  if (fetcher_.shortage().warning.empty() && !(is_only_stale_ && fetcher_.trouble().empty()))
+    overdue_.waits("still waiting for " + waits_for());
   if (!damage_ && !database_damaged_) return finish({});
   const bool nobody_has_them = damage_ && (damage_->count == 0 || without_ >= 2 * peers_.size());
   // What an image says of the log has been looked at already, and more than that no other can say.
@@ -263,6 +275,8 @@ void Repair::go_on() {
 }
 
 std::string Repair::waits_for() const {
+  if (const std::string& shortage = fetcher_.shortage().warning; !shortage.empty())
+    return "a snapshot: " + shortage;
   if (migration_) return "";
   std::string from;
   for (const Peer& peer : peers_) from += (from.empty() ? "" : ", ") + peer.id.value;
@@ -346,6 +360,7 @@ void Repair::image_fetched(Result<ImageFetcher::Fetched> fetched) {
         if (!status) return finish(std::move(status));
         if (migration_) return finish({});
         database_damaged_ = false;
+        has_installed_snapshot_ = true;
         look();
       }));
 }

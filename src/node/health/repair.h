@@ -10,6 +10,9 @@
 //
 // A member whose directory of release 0.1.0 cannot be migrated without its peers waits here too
 // (node/startup/migration.h), until a majority reports the same log or a peer sends a snapshot.
+//
+// A snapshot that does not fit beside the database overwrites it here, even if that database is
+// only stale (node/snapshot/space_gate.h).
 #pragma once
 
 #include <functional>
@@ -42,6 +45,10 @@ class Repair {
   // peers could mend.
   static Result<std::unique_ptr<Repair>> plan(env::Env env, const NodeOptions& options,
                                               bool damaged_database, Error original);
+  // Like plan(), after a node has ended with End::Kind::reuse. Errc::refused: the database must be
+  // kept after all, and the node can be opened again.
+  static Result<std::unique_ptr<Repair>> plan_reuse(env::Env env, const NodeOptions& options,
+                                                    const ReusePermit& permit);
   ~Repair();
 
   // Turns from here on. `done` is called once, not inside the call; the owner then destroys this.
@@ -54,6 +61,9 @@ class Repair {
   void meet(const std::vector<std::string>& addresses);
   // Says what the repair needs from which nodes. It is empty during a migration.
   [[nodiscard]] std::string waits_for() const;
+  // Nothing is damaged: this replaces a stale database, or resumes overwriting one.
+  [[nodiscard]] bool is_only_stale() const { return is_only_stale_; }
+  [[nodiscard]] bool has_installed_snapshot() const { return has_installed_snapshot_; }
 
  private:
   struct Peer {
@@ -66,6 +76,9 @@ class Repair {
   Status plan_migration(const NodeOptions& options);
   void migrate();
   void on_migration_frame(const wire::Frame& frame);
+  [[nodiscard]] std::string obstacle_to_reuse() const;
+  void reuse_database(const ReusePermit& permit);
+  void reuse_failed(Error error);
   void look();
   void go_on();
   void look_for_the_moved();
@@ -98,6 +111,10 @@ class Repair {
   std::optional<Migration> migration_;
   unsigned announcements_ = 0;
   bool database_damaged_ = false;
+  bool is_recovering_ = false;  // A forced recovery is requested or unfinished.
+  bool is_only_stale_ = false;
+  bool has_installed_snapshot_ = false;
+  std::optional<ReusePermit> permit_;  // From the node that has ended, until it is used.
   std::optional<storage::LogDamage> damage_;
   storage::Covered durable_;      // by the database, as far as its manifest can be read
   LogIndex least_;                // an image must stand here or later

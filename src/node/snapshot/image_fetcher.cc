@@ -78,12 +78,13 @@ struct ImageFetcher::Attempt {
 
 ImageFetcher::ImageFetcher(env::Env env, Options options, PostFn post, DoneFn done)
     : env_(env),
-      options_(options),
+      options_(std::move(options)),
       post_(std::move(post)),
       done_(std::move(done)),
       last_id_(std::uint64_t{options.run} << 32),
       watcher_(env, watch_interval(), [this] { watch(); }),
-      overdue_(env, "snapshot") {
+      overdue_(env, "snapshot"),
+      gate_(env, options_.space, post_) {
   CHECK(options_.piece_bytes > 0);
   CHECK(options_.piece_bytes <= kImagePieceBytes);
 }
@@ -100,12 +101,13 @@ auto ImageFetcher::guard(Task task) {
 }
 
 void ImageFetcher::fetch(const NodeId& from, LogIndex least) {
-  if (attempt_) return;
+  const std::optional<LogIndex> admitted = gate_.admit(least);
+  if (attempt_ || !admitted) return;
   const auto pause = pauses_.find(from);
   if (pause != pauses_.end() && env_.clock.now() < pause->second.until) return;
   attempt_ = std::make_shared<Attempt>();
   attempt_->from = from;
-  attempt_->least = least;
+  attempt_->least = *admitted;
   attempt_->heard_at = env_.clock.now();
   // Every ask for the head has this ID. Otherwise an answer that takes longer than the pause
   // between two asks would never be accepted.
@@ -120,6 +122,7 @@ void ImageFetcher::ask_for_head() {
 }
 
 void ImageFetcher::on_reply(const NodeId& from, wire::ImageReply reply) {
+  gate_.on_reply(from, reply);
   if (!attempt_ || from != attempt_->from) return;
   const bool of_head = !attempt_->image && reply.id == attempt_->head_id;
   const auto piece = attempt_->pieces.find(reply.id);
@@ -150,9 +153,6 @@ void ImageFetcher::on_head(const wire::ImageReply& reply) {
   if (label->state.index < attempt_->least)
     return give_up(
         {Errc::refused, "the offered snapshot is older than the index that this node needs"});
-  env_.log.write(LogLevel::info, "snapshot",
-                 "receiving the snapshot at index " + to_string(label->state.index) +
-                     " from node " + attempt_->from.value);
   attempt_->session = reply.session;
   // A sender of an earlier release drops the asks of a large window.
   const bool may_grow = version_of(*membership) >= wire::kLatencyVersion;
@@ -161,12 +161,40 @@ void ImageFetcher::on_head(const wire::ImageReply& reply) {
   attempt_->staging = std::make_shared<Staging>(env_.disk);
   env::run_on(
       env_.lanes, {env::LaneKind::image, 0},
-      [staging = attempt_->staging, label = *label] { return staging->prepare(label); },
-      guard([this](Status status) {
-        if (!status) return give_up(std::move(status).error());
-        attempt_->silent_looks = 0;
-        pump();
+      [&disk = env_.disk, staging = attempt_->staging, label = *label,
+       has_overflowed = has_overflowed_]() -> Result<SnapshotRoom> {
+        TRY_ASSIGN(SnapshotRoom room, measure_room(disk, label, has_overflowed));
+        TRY(release_room(disk, room));
+        if (room.fit == SnapshotRoom::Fit::beside) TRY(staging->prepare(label));
+        return room;
+      },
+      guard([this](Result<SnapshotRoom> room) {
+        if (!room) return give_up(std::move(room).error());
+        if (room->fit != SnapshotRoom::Fit::beside) return hold_back(*room);
+        begin_transfer();
       }));
+}
+
+void ImageFetcher::begin_transfer() {
+  gate_.clear();
+  env_.log.write(LogLevel::info, "snapshot",
+                 "receiving the snapshot at index " +
+                     to_string(attempt_->image->label.state.index) + " from node " +
+                     attempt_->from.value);
+  attempt_->silent_looks = 0;
+  pump();
+}
+
+void ImageFetcher::hold_back(const SnapshotRoom& room) {
+  const AttemptPtr attempt = std::exchange(attempt_, nullptr);
+  watcher_.stop();
+  gate_.hold({.from = attempt->from,
+              .request_id = attempt->head_id,
+              .least = attempt->least,
+              .label = attempt->image->label,
+              .membership = attempt->image->membership},
+             room);
+  done_(fail(Errc::no_space, "the snapshot does not fit beside the database"));
 }
 
 void ImageFetcher::pump() {
@@ -307,6 +335,7 @@ void ImageFetcher::ask_for_the_lost() {
 }
 
 void ImageFetcher::give_up(Error error) {
+  if (error.code == Errc::no_space) has_overflowed_ = true;
   if (pauses_.size() >= kPausesMax()) pauses_.clear();
   Pause& pause = pauses_[attempt_->from];
   const bool refused = error.code == Errc::corrupt;

@@ -6,6 +6,8 @@
 // An image that cannot be right (an impossible label, a piece that never unpacks, files that are no
 // database) is refused before anything is given up for it, and its sender is left alone for a
 // while, longer each time: asking at once would bring the same one.
+//
+// No transfer begins for a snapshot that does not fit on the disk (node/snapshot/space_gate.h).
 #pragma once
 
 #include <cstdint>
@@ -20,6 +22,7 @@
 #include "node/common/lifeline.h"
 #include "node/common/overdue.h"
 #include "node/common/ticker.h"
+#include "node/snapshot/space_gate.h"
 #include "raft/membership.h"
 #include "sql/image.h"
 #include "wire/frames.h"
@@ -32,6 +35,7 @@ class ImageFetcher {
     std::uint32_t run = 0;          // differs per start of this node
     std::uint32_t piece_bytes = 0;  // a multiple of the page size, at most kImagePieceBytes
     Duration election_timeout{};    // see FetchWindow
+    SpaceGate::Options space = {};
   };
   struct Fetched {
     sql::ImageLabel label;
@@ -51,6 +55,7 @@ class ImageFetcher {
   [[nodiscard]] bool busy() const { return attempt_ != nullptr; }
   // Why the last attempt failed, if that was lately; "" if none did since an image was complete.
   [[nodiscard]] std::string trouble() const;
+  [[nodiscard]] const SnapshotShortage& shortage() const { return gate_.shortage(); }
 
  private:
   struct Piece;
@@ -59,6 +64,8 @@ class ImageFetcher {
 
   void ask_for_head();
   void on_head(const wire::ImageReply& reply);
+  void begin_transfer();
+  void hold_back(const SnapshotRoom& room);
   void pump();
   void start(Piece piece);
   void ask(std::uint64_t id);
@@ -90,6 +97,8 @@ class ImageFetcher {
   std::string trouble_;
   TimePoint failed_at_{};
   Overdue overdue_;
+  SpaceGate gate_;
+  bool has_overflowed_ = false;  // A transfer has failed for lack of space.
   Lifeline life_;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/instruments.h"
+#include "node/snapshot/image_pieces.h"
 
 namespace lockstep::node {
 namespace {
@@ -22,17 +23,21 @@ void LogHolds::hold(const NodeId& node, LogIndex at, std::uint64_t image_bytes) 
     holds_.erase(std::ranges::min_element(holds_, {},
                                           [](const auto& each) { return each.second.heard_at; }));
   const TimePoint now = env_.clock.now();
+  const bool has_begun = holds_[node].has_begun;
   holds_[node] = {
       .above = at,
       .commit_before = consensus_.core().commit(),
       .told_at = now,
       .heard_at = now,
-      .written_end = consensus_.log_bytes_written() + std::max(image_bytes, log_bytes_min_)};
+      .written_end = consensus_.log_bytes_written() + std::max(image_bytes, log_bytes_min_),
+      .has_begun = has_begun};
 }
 
 void LogHolds::heard_of(const NodeId& node) {
   const auto found = holds_.find(node);
-  if (found != holds_.end()) found->second.heard_at = env_.clock.now();
+  if (found == holds_.end()) return;
+  found->second.heard_at = env_.clock.now();
+  found->second.has_begun = true;
 }
 
 void LogHolds::look() {
@@ -49,6 +54,7 @@ void LogHolds::look() {
 bool LogHolds::is_over(const NodeId& node, Hold& hold) const {
   const auto& core = consensus_.core();
   const TimePoint now = env_.clock.now();
+  if (!hold.has_begun && now - hold.told_at >= kSnapshotIdleMax()) return true;
   if (core.role() == raft::Role::leader) {
     const auto match = core.match_index(node);
     if (!match) return true;

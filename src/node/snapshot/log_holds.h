@@ -6,7 +6,8 @@
 // What ends a hold otherwise: nothing was heard of the node for kSilentMax; the leader knows that
 // it is no member; or the log that was written meanwhile is as long as the image, for then the next
 // image costs no more than the log. A node that gives images without leading does not see how far
-// they got: there the silence decides.
+// they got: there the silence decides. A node that requests no chunk at all has only wanted the
+// size or a confirmation (node/snapshot/space_gate.h), and its hold ends after kSnapshotIdleMax.
 #pragma once
 
 #include <cstdint>
@@ -43,6 +44,7 @@ class LogHolds {
     TimePoint told_at;
     TimePoint heard_at;
     std::uint64_t written_end = 0;  // of Consensus::log_bytes_written()
+    bool has_begun = false;         // The node has requested a chunk.
   };
   bool is_over(const NodeId& node, Hold& hold) const;
 

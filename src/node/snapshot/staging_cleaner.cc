@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/instruments.h"
-#include "sql/image.h"
+#include "node/snapshot/snapshot_room.h"
 
 namespace lockstep::node {
 namespace {
@@ -12,12 +12,6 @@ namespace {
 // snapshot therefore never passes this many checks in a row.
 constexpr Tunable<Duration> kStagingCheckInterval{"snapshot_cleanup_interval", seconds(4)};
 constexpr Tunable<unsigned> kUnusedChecksMin{"snapshot_cleanup_checks", 3};
-
-Status remove_staged_files(env::Disk& disk) {
-  for (const char* const name : {sql::kStagedMain, sql::kStagedWal})
-    if (disk.open(name, env::OpenMode::existing)) TRY(disk.remove(name));
-  return {};
-}
 
 }  // namespace
 

@@ -1,0 +1,348 @@
+#include "sim/features/storage/small_disk_drill.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <functional>
+#include <numeric>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "sim/clients/answer.h"
+#include "sim/clients/drills/drill.h"
+#include "sim/clients/requests.h"
+#include "sim/features/storage/small_disk_oracle.h"
+#include "sim/machine/util/draws.h"
+#include "sim/world/world.h"
+
+namespace lockstep::sim {
+namespace {
+
+constexpr Rule kMisreported{"snapshot shortage misreported"};
+constexpr Duration kSmallDiskBound = seconds(90);
+// Each row takes a page. Only the first half is ever updated, so that the last page is read by
+// nothing but a transfer.
+constexpr int kSmallDiskRows = 160;
+constexpr int kRowsPerWrite = 8;
+constexpr std::uint64_t kTooLittleSpace = 48U << 10U;
+// A whole replacement takes about this many disk operations.
+constexpr std::uint64_t kReplacementOperations = 110;
+
+class SmallDiskDrill : public Drill {
+ public:
+  explicit SmallDiskDrill(World& world) : Drill(world, "small disk drill") {}
+
+  unsigned run(std::span<const SmallDiskRound> rounds) {
+    if (!settle() || !fill()) return 0;
+    for (const SmallDiskRound& round : rounds) {
+      round_ = round;
+      if (!run_round()) break;
+    }
+    return crashes_struck_;
+  }
+
+ private:
+  using Obstacle = SmallDiskRound::Obstacle;
+  using SourceFault = SmallDiskRound::SourceFault;
+
+  bool fill() {
+    if (!execute("CREATE TABLE IF NOT EXISTS small_disk(id INTEGER PRIMARY KEY, version, body)"))
+      return false;
+    for (int first = 0; first < kSmallDiskRows; first += kRowsPerWrite)
+      if (!execute(fmt::format(
+              "WITH RECURSIVE n(i) AS (SELECT {} UNION ALL SELECT i + 1 FROM n LIMIT {}) "
+              "INSERT OR IGNORE INTO small_disk SELECT i, 0, randomblob(3000) FROM n",
+              first, kRowsPerWrite)))
+        return false;
+    return true;
+  }
+
+  bool run_round() {
+    if (!converge() || !compact_logs(committed())) return false;
+    oracle_.emplace(world_);
+    auto watch = [this](Machine& machine, const wire::Frame& frame, Promise) {
+      oracle_->sent(machine, frame);
+    };
+    const Subscription watching = world_.on_sent.subscribe(watch);
+    if (!take_victims_away()) return false;
+    if (round_.obstacle == Obstacle::too_few_copies) stop_other_copies();
+    oracle_->forbids_reuse = needs_larger_disk();
+    if (round_.obstacle == Obstacle::forced_recovery)
+      world_.recover_all(std::vector<Duration>(world_.size(), milliseconds(1)));
+    else
+      for (const std::size_t victim : victims_) world_.start_machine(victim);
+    if (round_.obstacle != Obstacle::none && !check_shortage()) return false;
+    if (!catch_up()) return false;
+    for (std::size_t i = 0; i < world_.size(); ++i) disk_of(i).set_capacity(SimDisk::kUnbounded);
+    return converge() && check_rows();
+  }
+
+  bool take_victims_away() {
+    const std::size_t led_by = leader();
+    victims_.clear();
+    for (const std::size_t count = round_.hits_two ? 2 : 1; victims_.size() < count;)
+      if (const std::size_t drawn = draw_follower(); !is_victim(drawn)) victims_.push_back(drawn);
+    for (const std::size_t victim : victims_) world_.crash(victim, {}, std::nullopt);
+    if (!update_rows()) return false;
+    const LogIndex missed = committed();
+    if (!round_.is_corrupt && !compact_logs(missed)) return false;
+    for (const std::size_t victim : victims_) {
+      if (round_.is_corrupt)
+        corrupt_page(victim, 0);
+      else
+        oracle_->stale[victim] = missed;
+      if (round_.obstacle == Obstacle::too_small) leave_staged_part(victim);
+      shrink_disk(victim, round_.obstacle == Obstacle::too_small ? kTooLittleSpace
+                                                                 : database_bytes(led_by) * 2 / 3);
+    }
+    return true;
+  }
+
+  // The leader stays, with enough voters to remain the leader.
+  void stop_other_copies() {
+    std::size_t copies = world_.size() - victims_.size();
+    const std::optional<std::size_t> led_by = world_.leader();
+    for (std::size_t i = world_.size(); i-- > 0 && copies >= oracle_->copies_required();) {
+      if (i == led_by || is_victim(i)) continue;
+      world_.crash(i, {}, std::nullopt);
+      oracle_->unavailable.insert(i);
+      --copies;
+    }
+  }
+
+  // Checks what the victims report, and then does what they ask for.
+  bool check_shortage() {
+    for (const std::size_t victim : victims_) {
+      const TimePoint end = world_.now() + kSmallDiskBound;
+      while (!reports_shortage(victim) && world_.now() < end && !world_.violations().any())
+        world_.run_for(milliseconds(500));
+      if (!expect(kMisreported, reports_shortage(victim),
+                  name_of(victim) + " does not report that its snapshot waits for disk space"))
+        return false;
+    }
+    world_.run_for(seconds(3));
+    if (!expect(kMisreported, oracle_->chunk_requests == 0,
+                fmt::format("{} chunks were requested of a snapshot that has no room",
+                            oracle_->chunk_requests)))
+      return false;
+    for (const std::size_t victim : victims_) {
+      if (!expect("resource not released", !disk_of(victim).contents("tmp.image-main"),
+                  name_of(victim) + " keeps the staged part of a snapshot that does not fit"))
+        return false;
+      if (!needs_larger_disk()) continue;
+      const std::uint64_t asked =
+          world_.machine(victim).node().status().snapshot_shortage.disk_bytes;
+      if (!expect(kMisreported, asked > disk_of(victim).space()->total_bytes,
+                  fmt::format("{} asks for a disk of only {} bytes", name_of(victim), asked)))
+        return false;
+      disk_of(victim).set_capacity(asked);
+    }
+    oracle_->forbids_reuse = round_.obstacle == Obstacle::forced_recovery;
+    for (const std::size_t each : std::exchange(oracle_->unavailable, {}))
+      world_.start_machine(each);
+    return true;
+  }
+
+  bool reports_shortage(std::size_t victim) {
+    const auto response = world_.ask(victim, http_request("GET", "/status", ""));
+    return response && response->body.contains("on this node's disk of");
+  }
+
+  // The liveness oracle. The victims must not need a source that has died.
+  bool catch_up() {
+    const LogIndex needed = committed();
+    armed_in_.reset();
+    writes_left_ = needs_larger_disk() ? 0 : 6;
+    const auto has_caught_up = [this, needed](std::size_t number) {
+      const Machine& machine = world_.machine(number);
+      // A victim that has only its log to apply may have to wait for the source's vote.
+      const bool is_current = machine.running() && machine.node().applied() >= needed;
+      return is_current || (round_.is_corrupt && machine.running());
+    };
+    const bool healed = world_.run_until(
+        [&] {
+          inject_faults();
+          return std::ranges::all_of(victims_, has_caught_up);
+        },
+        kSmallDiskBound);
+    if (!expect("no progress", healed,
+                "a node does not catch up although its database fits on its disk: " +
+                    world_.progress_text()))
+      return false;
+    if (disk_of(victims_.front()).dead()) world_.run_for(seconds(1));
+    disk_of(victims_.front()).crash_after(std::nullopt);
+    return restore();
+  }
+
+  // This runs between two events.
+  void inject_faults() {
+    const std::size_t victim = victims_.front();
+    const Machine& machine = world_.machine(victim);
+    if (armed_in_ && machine.process_start() != *armed_in_) {
+      armed_in_.reset();
+      oracle_->has_asked.erase(victim);
+      ++crashes_struck_;
+    }
+    if (round_.crashes > 0 && !armed_in_ && oracle_->has_asked.contains(victim)) {
+      --round_.crashes;
+      armed_in_ = machine.process_start();
+      world_.crash_in_job(victim, round_.crash_after, round_.crash, milliseconds(10));
+    }
+    if (oracle_->source) hit_source(*oracle_->source, std::exchange(round_.source_fault, {}));
+    if (writes_left_ == 0 || world_.now() < next_write_ || !world_.leader()) return;
+    --writes_left_;
+    next_write_ = world_.now() + milliseconds(rng_.between(5, 60));
+    const std::string body =
+        fmt::format(R"(["UPDATE small_disk SET body = randomblob(3000) WHERE id = {}"])",
+                    rng_.below(kSmallDiskRows / 2));
+    world_.clients().send(leader(), http_request("POST", "/db/execute", body), seconds(5),
+                          [](const Exchange&) {});
+  }
+
+  void hit_source(std::size_t source, SourceFault fault) {
+    if (fault == SourceFault::none) return;
+    if (fault == SourceFault::has_bad_page) {
+      corrupt_page(source, (database_bytes(source) / 4096) - 1);
+      return shrink_disk(source, database_bytes(source) * 2 / 3);
+    }
+    world_.crash(source, {}, std::nullopt);
+    if (fault != SourceFault::dies_and_others_lose_power) return;
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (i != source && !is_victim(i)) world_.crash(i, {.power = true}, milliseconds(10));
+  }
+
+  bool update_rows() {
+    const auto first = static_cast<std::size_t>(rng_.below((kSmallDiskRows / 2) - kRowsPerWrite));
+    std::fill_n(&versions_.at(first), kRowsPerWrite, ++version_);
+    return execute(fmt::format(
+        "UPDATE small_disk SET version = {}, body = randomblob(3000) WHERE id BETWEEN {} AND {}",
+        version_, first, first + kRowsPerWrite - 1));
+  }
+
+  bool check_rows() {
+    const std::string expected = fmt::format("{} rows with the sum {}", kSmallDiskRows,
+                                             std::reduce(versions_.begin(), versions_.end()));
+    for (std::size_t i = 0; i < world_.size(); ++i) {
+      const auto response = world_.ask(
+          i, http_request("POST", "/db/query?level=none",
+                          R"(["SELECT count(*) || ' rows with the sum ' || sum(version) )"
+                          R"(FROM small_disk"])"));
+      const std::string found = response ? response->body : "no response";
+      if (!expect("acknowledged row lost", found.contains('"' + expected + '"'),
+                  fmt::format("{} should have {}, but returns {}", name_of(i), expected, found)))
+        return false;
+    }
+    return true;
+  }
+
+  // Afterwards no running node has the entries up to `index` in its log or its WAL.
+  bool compact_logs(LogIndex index) {
+    for (const TimePoint end = world_.now() + kSmallDiskBound; world_.now() < end;) {
+      bool is_done = true;
+      for (std::size_t i = 0; i < world_.size(); ++i) {
+        Machine& machine = world_.machine(i);
+        if (!machine.running()) continue;
+        const node::NodeStatus status = machine.node().status();
+        if (status.first_index > index && status.wal_bytes == 0) continue;
+        is_done = false;
+        machine.as_step([](node::Node& node) { node.snapshot(0, [](const Result<bool>&) {}); });
+      }
+      if (is_done) return true;
+      world_.run_for(milliseconds(250));
+      if (world_.violations().any()) return false;
+    }
+    return expect("no progress", false, "the logs are not compacted");
+  }
+
+  // A start truncates the WAL, so that counts as free.
+  void shrink_disk(std::size_t number, std::uint64_t free_bytes) {
+    SimDisk& disk = disk_of(number);
+    std::uint64_t used = 0;
+    for (const std::string& name : disk.names())
+      if (name != "db.sqlite-wal") used += disk.contents(name).value().size();
+    disk.set_capacity(used + free_bytes);
+  }
+
+  void leave_staged_part(std::size_t number) {
+    const auto file = disk_of(number).open("tmp.image-main", env::OpenMode::create);
+    CHECK(file && (*file)->write(0, std::string(8192, 'x')));
+  }
+
+  void corrupt_page(std::size_t number, std::uint64_t page) {
+    const std::uint64_t offset = (page * 4096) + 4095 - rng_.below(64);
+    world_.expect_difference(number);
+    world_.trace().emit(EventKind::fault, "corrupt", number,
+                        {{"file", "db.sqlite"}, {"offset", offset}});
+    disk_of(number).flip_bit("db.sqlite", offset, 0);
+  }
+
+  [[nodiscard]] bool needs_larger_disk() const {
+    return round_.obstacle == Obstacle::too_small || round_.obstacle == Obstacle::forced_recovery;
+  }
+  [[nodiscard]] bool is_victim(std::size_t number) const {
+    return std::ranges::count(victims_, number) > 0;
+  }
+  [[nodiscard]] LogIndex committed() const {
+    return LogIndex{world_.raft_oracle().committed().size()};
+  }
+  SimDisk& disk_of(std::size_t number) { return world_.machine(number).disk(); }
+  std::uint64_t database_bytes(std::size_t number) {
+    return disk_of(number).contents("db.sqlite").value().size();
+  }
+
+  SmallDiskRound round_;
+  std::optional<SmallDiskOracle> oracle_;
+  std::vector<std::size_t> victims_;
+  std::optional<std::uint64_t> armed_in_;  // The victim's process that is about to die.
+  unsigned crashes_struck_ = 0;
+  unsigned writes_left_ = 0;
+  TimePoint next_write_{};
+  int version_ = 0;
+  std::array<int, kSmallDiskRows> versions_{};  // What the acknowledged updates have stored.
+};
+
+SmallDiskRound draw_small_disk_round(Rng& rng, std::size_t voters, bool is_last) {
+  using enum SmallDiskRound::Obstacle;
+  using Fault = SmallDiskRound::SourceFault;
+  SmallDiskRound round;
+  round.obstacle = one_of(rng, {none, none, none, too_small, too_few_copies});
+  if (is_last && rng.chance(1, 4)) round.obstacle = forced_recovery;
+  round.hits_two = voters >= 5 && rng.chance(1, 2);
+  // With a disk of exactly the size that was asked for, a larger snapshot of another source would
+  // rightly have to wait.
+  if (round.obstacle == too_small || round.obstacle == forced_recovery) return round;
+  round.is_corrupt = rng.chance(1, 3);
+  round.source_fault = one_of(rng, {Fault::none, Fault::none, Fault::dies,
+                                    Fault::dies_and_others_lose_power, Fault::has_bad_page});
+  round.crashes = one_of(rng, {0U, 1U, 1U, 3U});
+  round.crash_after = rng.below(kReplacementOperations);
+  round.crash.power = rng.chance(2, 3);
+  round.crash.loss = one_of(rng, {Loss::all, Loss::prefix, Loss::subset, Loss::torn_512});
+  return round;
+}
+
+}  // namespace
+
+// The log and the WAL stay small beside the database, as they do on a real disk.
+void configure_small_disk_drill(Rng& rng, Swarm& swarm) {
+  swarm.nodes = one_of<std::size_t>(rng, {3, 3, 5});
+  swarm.node.log.segment_bytes = 16U << 10U;
+  swarm.node.checkpoint_wal_bytes = 32U << 10U;
+  swarm.node.image_piece_bytes = one_of(rng, {32U << 10U, 64U << 10U});
+}
+
+unsigned run_small_disk_rounds(World& world, std::span<const SmallDiskRound> rounds) {
+  return SmallDiskDrill(world).run(rounds);
+}
+
+void run_small_disk_drill(World& world) {
+  Rng rng = world.rng().derive("small disk rounds");
+  std::array<SmallDiskRound, 3> rounds;
+  for (SmallDiskRound& round : rounds)
+    round = draw_small_disk_round(rng, world.swarm().nodes, &round == &rounds.back());
+  run_small_disk_rounds(world, rounds);
+}
+
+}  // namespace lockstep::sim
