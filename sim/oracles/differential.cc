@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/integrity.h"
+#include "sim/oracles/plain_vectors.h"
 #include "wire/joined_command.h"
 #include "wire/staged_file.h"
 
@@ -26,7 +27,11 @@ struct Text {
     return fmt::format("blob({}, {:x})", blob.value.size(), hash64(blob.value));
   }
   std::string operator()(std::monostate) const { return "nothing"; }
-  std::string operator()(const sql::SqlError& error) const { return "error: " + error.text; }
+  std::string operator()(const sql::SqlError& error) const {
+    // The model does not say which wrong row is named.
+    return fmt::format("error: {}",
+                       error.text.starts_with(kVectorRefusal) ? kVectorRefusal : error.text);
+  }
   std::string operator()(const sql::Counters& counters) const {
     return fmt::format("last_insert_id {}, rows_affected {}", counters.last_insert_id,
                        counters.rows_affected);

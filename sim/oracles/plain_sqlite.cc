@@ -14,6 +14,7 @@
 #include "base/check.h"
 #include "base/siphash.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/oracles/plain_vectors.h"
 #include "sql/exec/float_text.h"
 #include "sql/extensions.h"
 #include "sql/functions/library.h"
@@ -292,7 +293,9 @@ sql::StatementResult PlainSqlite::State::run_text(const wire::Command& command,
     bind_places(statement, text.parameters, used);
     used += places;
     read_before_emptying(statement);
-    result = step(command, statement);
+    const auto run = [&] { return step(command, statement); };
+    const bool is_checked = command.check_vectors && writes_vector_table(sqlite3_sql(statement));
+    result = is_checked ? with_vector_check(db, run) : run();
     forget_undone_schema();
   }
   return result;

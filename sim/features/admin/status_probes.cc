@@ -150,6 +150,7 @@ void check_settings(const ProbeOutcome& seen, JsonCheck& page) {
   page.expect("/cluster_version", status.settings->version);
   page.expect("/concurrent_transactions", json_bool(status.settings->concurrent_transactions));
   page.expect("/stream_foreign_keys", json_bool(status.settings->stream_foreign_keys));
+  page.expect("/check_vectors", json_bool(status.settings->check_vectors));
 }
 
 Probe hash_probe(Rng& rng, const World& world) {

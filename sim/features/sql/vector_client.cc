@@ -11,8 +11,11 @@
 #include <vector>
 
 #include "sim/clients/requests.h"
+#include "sim/features/sql/vector_setting.h"
 #include "sim/features/sql/vector_sql.h"
+#include "sim/machine/util/draws.h"
 #include "sim/oracles/errors.h"
+#include "sim/oracles/plain_vectors.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -21,7 +24,10 @@ namespace {
 class VectorClient : public std::enable_shared_from_this<VectorClient> {
  public:
   VectorClient(World& world, TimePoint until)
-      : world_(world), until_(until), rng_(world.rng().derive("vector client")) {
+      : world_(world),
+        until_(until),
+        rng_(world.rng().derive("vector client")),
+        setting_(world, rng_.derive("setting")) {
     for (std::uint64_t i = 0; i < kTables; ++i)
       tables_.emplace_back(fmt::format("vec_{}", i), rng_.derive("table", i));
   }
@@ -50,6 +56,7 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   using Then = std::function<void(const JsonCheck& body)>;
 
   static constexpr Rule kRule{"query result differs from plain SQLite"};
+  static constexpr Rule kCheckRule{"wrong outcome of a vector check"};
   static constexpr std::uint64_t kTables = 2;
   static constexpr unsigned kRequestsMax = 150;
   static constexpr int kStepsResolution = 50;
@@ -63,8 +70,12 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   void act() {
     if (world_.now() >= until_ || ++requests_ > kRequestsMax) return;
     if (bisection_) return search_in_request(bisection_->search, bisection_->writes);
+    setting_.advance();
     if (writes_ < kTables) return write(tables_[writes_]);
+    if (const VectorTable* const table = std::exchange(to_clean_, nullptr))
+      return send("/db/execute", array_of({table->cleanup()}), [](const JsonCheck&) {});
     VectorTable& table = tables_[rng_.below(kTables)];
+    if (rng_.chance(1, setting_.settled_value() == true ? 3 : 16)) return write_wrong_vector(table);
     const std::uint64_t choice = rng_.below(8);
     if (choice < 2) return write(table);
     const VectorTable::Search search = table.search();
@@ -80,6 +91,39 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
     send("/db/execute?transaction", array_of(statements), [this](const JsonCheck& body) {
       writes_ += body.number("/results/3/rows_affected") > 0 ? 1 : 0;
     });
+  }
+
+  // The statement runs alone, in a request's transaction, or in a transaction that commits even if
+  // the statement fails. Plain SQLite's rows show whether a refused one has left anything behind.
+  void write_wrong_vector(VectorTable& table) {
+    const std::string sql = table.wrong_write();
+    std::vector<std::string> statements{sql};
+    const std::string target =
+        one_of<const char*>(rng_, {"/", "/", "/db/execute", "/db/execute?transaction"});
+    const bool begins = !target.contains('?') && rng_.chance(1, 2);
+    if (begins) statements = {"BEGIN", sql, "COMMIT"};
+    const bool is_stream = target == "/";
+    const std::string result = fmt::format("{}/{}", is_stream ? "" : "/results", begins ? 1 : 0);
+    send(target,
+         is_stream ? fmt::format(R"({{"statements":{}}})", array_of(statements))
+                   : array_of(statements),
+         [this, &table, sql, result, is_stream, begins,
+          is_on = setting_.settled_value()](const JsonCheck& body) {
+           const bool is_refused = body.at(result + "/error").starts_with(kVectorRefusal);
+           // A deposed leader may run a statement with an old setting, but cannot commit it.
+           const std::string success = is_stream ? "/results/columns" : "/rows_affected";
+           const bool is_stored = body.at(result + success) != kAbsent &&
+                                  (!is_stream || !begins || body.at("/2" + success) != kAbsent);
+           if (is_stored && rng_.chance(2, 3)) to_clean_ = &table;
+           if (!is_on || is_on != setting_.settled_value() || (!is_refused && !is_stored)) return;
+           world_.violations().judged(kCheckRule);
+           if (is_refused == *is_on) return;
+           world_.violations().report(
+               world_.now(), kCheckRule,
+               fmt::format("check_vectors is {}, but {:.300} on {} was {}", *is_on, sql,
+                           is_stream ? "a stream" : "/db/execute",
+                           is_refused ? "refused" : "accepted"));
+         });
   }
 
   // A request may take a step for each nanosecond of its db_timeout.
@@ -156,10 +200,12 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   World& world_;
   const TimePoint until_;
   Rng rng_;
+  VectorSetting setting_;
   std::vector<VectorTable> tables_;
   unsigned requests_ = 0;
   std::size_t writes_ = 0;  // Those that have changed rows. The first ones fill each table.
   std::optional<Bisection> bisection_;
+  const VectorTable* to_clean_ = nullptr;  // Its wrong row would fail most of the later searches.
 };
 
 }  // namespace

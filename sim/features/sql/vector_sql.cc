@@ -41,19 +41,41 @@ std::string VectorTable::vector_at(Point at, std::size_t size) {
   return type_ == "32" && rng_.chance(1, 4) ? text : fmt::format("vector{}({})", type_, text);
 }
 
+std::string VectorTable::wrong_vector(Point at) {
+  if (rng_.chance(1, 2)) return vector_at(at, size_ + 1);
+  return one_of<const char*>(rng_, {"'[1,'", "7", "x'0102'", "x''"});
+}
+
 std::string VectorTable::row() {
   const Point at = point();
   const bool is_wrong = rng_.chance(1, 300);
-  std::string value = vector_at(at, is_wrong ? size_ + 1 : size_);
-  if (is_wrong && rng_.chance(1, 2))
-    value = one_of<const char*>(rng_, {"'[1,'", "7", "x'0102'", "x''"});
-  else if (!is_wrong && rng_.chance(1, 8))
-    value = "NULL";
-  return fmt::format("({}, {}, {}, {}, {}, {})", rng_.between(1, 200), at.x, at.y, at.z, is_wrong,
-                     value);
+  std::string value = is_wrong ? wrong_vector(at) : vector_at(at, size_);
+  if (!is_wrong && rng_.chance(1, 8)) value = "NULL";
+  return fmt::format("({}, {}, {}, {}, {}, {})", rng_.between(1, 200), at.x, at.y, at.z,
+                     is_wrong ? ++wrong_vectors_ : 0, value);
+}
+
+// Every condition of an index holds for this id and z.
+std::string VectorTable::wrong_write() {
+  std::string text = fmt::format("REPLACE INTO {} VALUES ", name_);
+  for (std::uint64_t rows = rng_.below(3); rows > 0; --rows) text.append(row()).append(", ");
+  const std::uint64_t id = 3 * rng_.below(60) + 1;
+  return text + fmt::format("({}, 0, 0, 0, {}, {})", id, ++wrong_vectors_, wrong_vector({}));
+}
+
+std::string VectorTable::cleanup() const {
+  return fmt::format("DELETE FROM {} WHERE is_wrong", name_);
 }
 
 std::string VectorTable::write() {
+  // This moves wrong rows into and out of a partial index, and keeps their vectors.
+  if (rng_.chance(1, 8)) return fmt::format("UPDATE {} SET z = 1 - z WHERE is_wrong", name_);
+  if (rng_.chance(1, 12)) {
+    const std::uint64_t id = rng_.between(1, 200);
+    // The vector must differ from every earlier one, or the row would merely keep it.
+    return fmt::format("UPDATE {0} SET is_wrong = {1}, v = 'wrong {1}' WHERE id = {2}", name_,
+                       ++wrong_vectors_, id);
+  }
   if (rng_.chance(1, 3)) {
     const std::string rows = fmt::format("WHERE is_wrong OR id % 9 = {}", rng_.below(9));
     if (rng_.chance(1, 2)) return fmt::format("DELETE FROM {} {}", name_, rows);

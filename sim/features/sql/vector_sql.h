@@ -1,6 +1,7 @@
 // VectorTable generates a table with a vector index, writes to it and searches of it. Each row also
-// has its first three elements as integers, and says whether its vector is wrong. From these, plain
-// SQL computes what a search must return.
+// has its first three elements as integers, and each wrong vector has a new positive number in
+// is_wrong. From these, plain SQL computes what a search must return, and which writes the setting
+// check_vectors must refuse.
 #pragma once
 
 #include <cstddef>
@@ -27,6 +28,9 @@ class VectorTable {
   // These statements may be repeated.
   [[nodiscard]] std::vector<std::string> schema() const;
   std::string write();
+  // It writes some right rows, and last a wrong one that is in the index.
+  std::string wrong_write();
+  [[nodiscard]] std::string cleanup() const;  // It deletes the wrong rows.
   Search search();
 
  private:
@@ -39,6 +43,7 @@ class VectorTable {
   Point point();
   // The other elements are zero.
   std::string vector_at(Point at, std::size_t size);
+  std::string wrong_vector(Point at);
   std::string row();
   [[nodiscard]] std::string distance_to(Point at, const std::string& query) const;
 
@@ -49,6 +54,7 @@ class VectorTable {
   bool is_l2_;
   bool has_rowid_;
   std::string condition_;  // Of a partial index.
+  std::uint64_t wrong_vectors_ = 0;
 };
 
 }  // namespace lockstep::sim

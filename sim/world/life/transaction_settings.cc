@@ -5,7 +5,6 @@
 #include <optional>
 #include <string_view>
 
-#include "node/common/settings.h"
 #include "sim/machine/util/draws.h"
 #include "sim/world/world.h"
 
@@ -24,7 +23,8 @@ void post_setting(World& world, std::size_t machine, std::string_view name, bool
                        kSettingsTimeout, [](const Exchange&) {});
 }
 
-// Nullopt while there is no leader, or its newest settings are not committed.
+}  // namespace
+
 std::optional<node::ClusterSettings> committed_settings(const World& world) {
   const std::optional<std::size_t> leader = world.leader();
   if (!leader) return std::nullopt;
@@ -32,8 +32,6 @@ std::optional<node::ClusterSettings> committed_settings(const World& world) {
   if (core.membership_index() > core.commit()) return std::nullopt;
   return node::settings_of(core.membership());
 }
-
-}  // namespace
 
 void apply_transaction_settings(World& world) {
   const bool wants_concurrent = world.swarm().concurrent_transactions;

@@ -3,12 +3,17 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 
+#include "node/common/settings.h"
 #include "sim/world/swarm.h"
 
 namespace lockstep::sim {
 
 class World;
+
+// Nullopt while there is no leader, or its newest settings are not committed.
+[[nodiscard]] std::optional<node::ClusterSettings> committed_settings(const World& world);
 
 // Does nothing if the swarm has the default settings. `world` outlives its events.
 void apply_transaction_settings(World& world);
