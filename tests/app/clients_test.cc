@@ -7,6 +7,7 @@
 
 #include "sim/apptest/app/advice.h"
 #include "sim/apptest/app/clients/race.h"
+#include "sim/apptest/app/clients/race_report.h"
 #include "sim/apptest/app/clients/retry_budget.h"
 #include "sim/apptest/app/clients/streams.h"
 #include "sim/apptest/app/clients/unretried.h"
@@ -76,6 +77,12 @@ class History {
       return answers;
     };
     return find_races(journal, compare).stale_write;
+  }
+
+  [[nodiscard]] std::optional<Race> split_read() const {
+    return find_split_read(journal, [](std::span<const RequestRecord* const> reads, std::uint64_t) {
+      return std::vector(reads.size(), RowsChanged::yes);
+    });
   }
 
   Journal journal;
@@ -151,6 +158,38 @@ TEST(Race, names_a_conditional_write_whose_count_was_ignored) {
   const Race race = history.race().value();
   EXPECT_EQ(race.missed, &missed);
   EXPECT_TRUE(race_advice(race).contains("roll back and read again if the count is 0"));
+}
+
+TEST(Race, shows_the_write_to_its_table_even_if_that_came_before_the_read) {
+  History history;
+  history.add(2, "BEGIN; INSERT INTO u VALUES (1)");
+  history.add(2, "UPDATE t SET n = 1");
+  history.add(1, "SELECT n FROM t");
+  for (int i = 0; i < 6; ++i) history.add(2, "INSERT INTO u VALUES (1)");
+  history.add(2, "COMMIT");
+  history.add(1, "UPDATE t SET n = 7");
+  Race race = history.race().value();
+  find_cause(history.journal, CommitHistory(), race);
+  const auto lines = race_lines(history.journal, race);
+  EXPECT_TRUE(lines.at(2).contains("SET n = 1"));
+  EXPECT_TRUE(lines.at(3).contains("changes what was read"));
+}
+
+TEST(SplitRead, is_two_different_reads_outside_a_transaction_around_a_commit) {
+  const auto finds = [](const std::string& first, const std::vector<std::string>& later) {
+    History history;
+    history.add(1, first);
+    history.add(2, "UPDATE t SET n = 1; UPDATE u SET n = 1");
+    for (const std::string& sql : later) history.add(1, sql);
+    return history.split_read().has_value();
+  };
+  EXPECT_TRUE(finds("SELECT n FROM t", {"SELECT n FROM u"}));
+  EXPECT_TRUE(finds("SELECT n FROM t", {"SELECT n FROM other", "BEGIN; SELECT m FROM t"}));
+  EXPECT_FALSE(finds("BEGIN; SELECT n FROM t", {"SELECT n FROM u"}));
+  EXPECT_FALSE(finds("SELECT n FROM t", {"SELECT n FROM t", "SELECT n FROM u"}));
+  EXPECT_FALSE(finds("SELECT n FROM t", {"DELETE FROM other", "SELECT n FROM u"}));
+  EXPECT_FALSE(finds("SELECT n FROM t", {"SELECT n FROM other"}));
+  EXPECT_FALSE(finds("SELECT n FROM other", {"SELECT n FROM u"}));
 }
 
 TEST(Unretried, is_not_hidden_by_another_worker_if_requests_are_ordered) {
@@ -256,6 +295,28 @@ TEST(Advice, shows_the_values_that_differed_after_a_conflict) {
   add_possible_causes(history.journal, advice);
   EXPECT_TRUE(advice.sentences.at(1).contains("VALUES (3), but"));
   EXPECT_TRUE(advice.sentences.at(1).contains("VALUES (4)"));
+}
+
+TEST(Advice, names_only_what_the_client_has) {
+  for (const auto& [kind, retry] : {std::pair(ClientKind::libsql, "from its beginning. It"),
+                                    std::pair(ClientKind::python_or_go, "run_transaction()"),
+                                    std::pair(ClientKind::typescript, "cluster.transaction()"),
+                                    std::pair(ClientKind::sqlite_library, "SQLITE_BUSY")}) {
+    const auto advice_on = [kind](History& history) {
+      for (RequestRecord& request : history.journal) request.client_kind = kind;
+      return advise(history.journal, Symptom::command_failed).sentences.at(0);
+    };
+    History lost;
+    lost.add(1, "BEGIN; UPDATE t SET n = 1");
+    lost.add_failure(1, "COMMIT");
+    EXPECT_TRUE(advice_on(lost).contains(retry)) << advice_on(lost);
+    EXPECT_EQ(advice_on(lost).contains("retry_atomic"), kind == ClientKind::python_or_go);
+    for (const check::Outcome outcome : {check::Outcome::fail, check::Outcome::info}) {
+      History single;
+      single.add(1, "UPDATE t SET n = 1").outcome = outcome;
+      EXPECT_FALSE(advice_on(single).contains("Idempotency-Key")) << advice_on(single);
+    }
+  }
 }
 
 TEST(Advice, killed_application_is_told_to_use_a_transaction_only_if_it_has_none) {

@@ -14,6 +14,12 @@
 namespace lockstep::sim {
 namespace {
 
+// Whether the application chooses the request's Idempotency-Key, and not its driver.
+bool chooses_keys(const RequestRecord& request) {
+  return request.client_kind == ClientKind::http ||
+         (request.client_kind == ClientKind::libsql && !request.key.empty());
+}
+
 // Only ordered requests are known to belong to their client, and only until a restart. A retry that
 // the application sent long after its first attempt cannot be told from a new write.
 bool may_be_retry_of(const RequestRecord& first, const RequestRecord& second) {
@@ -71,13 +77,11 @@ bool advise_on_duplicate(const Journal& journal, const RequestRecord& first, Adv
     advice.requests.insert(last.id);
     return true;
   }
-  const char* remedy = "send an Idempotency-Key, and the same key with every retry";
-  if (!second->key.empty())
-    remedy = "send the same Idempotency-Key with every attempt, not a new one";
-  if (second->key.empty() && second->is_hrana)
-    remedy =
-        "send an Idempotency-Key with the request that commits, or make the transaction detect "
-        "that it has already run";
+  std::string_view remedy = phrases_for(second->client_kind).retry_write;
+  if (chooses_keys(*second))
+    remedy = second->key.empty()
+                 ? "send an Idempotency-Key, and the same key with every retry"
+                 : "send the same Idempotency-Key with every attempt, not a new one";
   advice.sentences.push_back(fmt::format(
       "This write was applied twice; {}. The cluster committed {} at index {}, but the client did "
       "not learn that, and {} committed the same statements at index {}.",
@@ -123,11 +127,12 @@ void advise_on_abandoned_key(const Journal& journal, const RequestRecord& first,
   const RequestRecord& last = last_attempt(journal, first);
   advice.sentences.push_back(fmt::format(
       "A client gave up on a commit, so the application saw an unknown outcome, such as "
-      "OutcomeUnknownError or a timeout. The cluster committed {} at index {}, and the last "
+      "{}. The cluster committed {} at index {}, and the last "
       "attempt "
       "with its key was {}. Check whether the write took effect before you repeat it or report a "
       "failure{}.",
-      request_name(first), first.committed_at, request_name(last),
+      phrases_for(first.client_kind).unknown_outcome, request_name(first), first.committed_at,
+      request_name(last),
       last.has_fault(AppFaultKind::stall_retry)
           ? ". If the test is not meant to handle this, give the client a timeout above "
             "--retry-limit, or pass --retry-limit 0"
@@ -145,19 +150,21 @@ void advise_on_unknown_outcome(const Journal& journal, Advice& advice) {
     if (gave_up) return advise_on_abandoned_key(journal, request, advice);
     if (const RequestRecord* const retry = changed_retry(journal, request)) {
       advice.sentences.push_back(fmt::format(
-          "This write may have been applied twice; build it once, and resend it unchanged with one "
-          "Idempotency-Key until it has a result. The cluster committed {} at index {}, but the "
+          "This write may have been applied twice; {}. The cluster committed {} at index {}, but "
+          "the "
           "client did not learn that, and {} committed the same statements with other values at "
           "index {}.",
+          chooses_keys(request) ? "build it once, and resend it unchanged with one Idempotency-Key "
+                                  "until it has a result"
+                                : phrases_for(request.client_kind).retry_write,
           request_name(request), request.committed_at, request_name(*retry), retry->committed_at));
       advice.requests.insert(retry->id);
       return;
     }
     advice.sentences.push_back(fmt::format(
         "The cluster committed {} at index {}, but the client did not learn that. A write without "
-        "a result may have taken effect; send it with an Idempotency-Key, and retry until it has "
-        "one.",
-        request_name(request), request.committed_at));
+        "a result may have taken effect; {}.",
+        request_name(request), request.committed_at, phrases_for(request.client_kind).retry_write));
     return;
   }
 }
@@ -166,10 +173,10 @@ bool advise_on_late_request(const Journal& journal, Advice& advice) {
   for (const RequestRecord& request : journal | std::views::reverse) {
     if (request.late_copy_of == 0 || request.committed_at == 0) continue;
     advice.sentences.push_back(fmt::format(
-        "A write took effect after its client had given up on it; send an Idempotency-Key, and "
-        "retry with that key until there is a result. Neither a timeout nor a read shows that a "
+        "A write took effect after its client had given up on it; {}. Neither a timeout nor a read "
+        "shows that a "
         "write will not happen: {} was delayed, and committed at index {}.",
-        request_name(request), request.committed_at));
+        phrases_for(request.client_kind).retry_write, request_name(request), request.committed_at));
     advice.requests.insert({request.late_copy_of, request.id});
     return true;
   }
@@ -189,14 +196,15 @@ bool advise_on_restart(const Journal& journal, Advice& advice) {
   for (const RequestRecord& request : journal | std::views::reverse) {
     if (!request.fault || !kills_application(request.fault->kind)) continue;
     advice.sentences.push_back(
-        fmt::format("The application was killed {} {} was executed; {}.",
+        fmt::format("The application was killed {} {} was executed; {}{}.",
                     request.fault->kind == AppFaultKind::kill_app_after ? "after" : "before",
                     request_name(request),
                     was_in_transaction(journal, request)
                         ? "check that the transaction which does a piece of work also records that "
                           "it is done, and that a restart continues from that record"
                         : "commit each piece of work in one transaction with the record that it is "
-                          "done, or derive its Idempotency-Key from the work"));
+                          "done",
+                    chooses_keys(request) ? ", or derive its Idempotency-Key from the work" : ""));
     advice.requests.insert(request.id);
     return true;
   }
@@ -296,13 +304,12 @@ bool advise_on_abort(const Journal& journal, Advice& advice) {
 void advise_on_giving_up(const Journal& journal, Advice& advice) {
   const std::optional<Unretried> work = find_unretried(journal);
   if (work && work->is_transaction) {
-    advice.sentences.push_back(check::printable(
-        fmt::format("A transaction failed and was not retried; run it again from its beginning, as "
-                    "the clients' "
-                    "run_transaction(), retry_atomic and RunTransaction() do. It began with {} in "
-                    "{}, and {} in {}.",
-                    work->first->sql, request_name(*work->first), how_it_failed(*work->failed),
-                    request_name(*work->failed))));
+    advice.sentences.push_back(check::printable(fmt::format(
+        "A transaction failed and was not retried; run it again from its beginning{}. It began "
+        "with {} in "
+        "{}, and {} in {}.",
+        phrases_for(work->failed->client_kind).retry_transaction, work->first->sql,
+        request_name(*work->first), how_it_failed(*work->failed), request_name(*work->failed))));
     if (work->similar != nullptr)
       advice.sentences.back() += fmt::format(
           " This assumes that {}, in which client {} sent the same statement, began other work.",
@@ -316,9 +323,8 @@ void advise_on_giving_up(const Journal& journal, Advice& advice) {
   if (!work && !ends_in_failure) return;
   const RequestRecord& failed = work ? *work->failed : journal.back();
   advice.sentences.push_back(
-      fmt::format("The application gave up after {} had failed. Such failures are temporary; retry "
-                  "the request, a write with an Idempotency-Key.",
-                  request_name(failed)));
+      fmt::format("The application gave up after {} had failed. Such failures are temporary; {}.",
+                  request_name(failed), phrases_for(failed.client_kind).retry_request));
   advice.requests.insert(failed.id);
 }
 

@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "sim/apptest/app/advice.h"
 #include "sim/apptest/app/clients/race.h"
+#include "sim/apptest/app/clients/race_report.h"
 #include "sim/apptest/app/clients/unretried.h"
 #include "sim/check/history/printable.h"
 #include "sim/cli/report.h"
@@ -121,24 +122,39 @@ Journal requests_of(const Journal& journal, const std::optional<NamedTest>& test
   return own.empty() ? journal : own;
 }
 
-void add_races(const Journal& journal, const Races& races, Advice& advice, AppRun& run) {
-  if (const auto& race = races.stale_write) {
+// Adds its advice at `place`, and its table if there is none yet.
+void add_race(Session& session, const Journal& journal, Race& race, std::size_t place,
+              Advice& advice, AppRun& run) {
+  find_cause(journal, session.commits().history(), race);
+  advice.sentences.insert(advice.sentences.begin() + static_cast<std::ptrdiff_t>(place),
+                          race_advice(race));
+  advice.requests.merge(race_requests(race));
+  if (run.race_lines.empty()) run.race_lines = race_lines(journal, race);
+}
+
+void add_races(Session& session, const Journal& journal, Advice& advice, AppRun& run) {
+  Races races = find_races(journal, session.commits().history().comparison());
+  if (auto& race = races.stale_write) {
     // A pause is the cause of the race that follows it.
     const bool has_pause =
         std::ranges::count(run.faults, AppFaultKind::pause_client, &AppFault::kind) > 0;
-    advice.sentences.insert(has_pause ? advice.sentences.end() : advice.sentences.begin(),
-                            race_advice(*race));
-    advice.requests.merge(race_requests(*race));
-    run.race_lines = race_lines(journal, *race);
+    add_race(session, journal, *race, has_pause ? advice.sentences.size() : 0, advice, run);
     run.race = RaceReport{
         race->table, {{"read", *race->first}, {"change", *race->other}, {"write", *race->write}}};
   }
-  if (const auto& race = races.late_response) {
-    advice.sentences.push_back(race_advice(*race));
-    advice.requests.merge(race_requests(*race));
-    if (run.race_lines.empty()) run.race_lines = race_lines(journal, *race);
+  if (auto& race = races.late_response) {
+    add_race(session, journal, *race, advice.sentences.size(), advice, run);
     run.late_response = RaceReport{race->table, {{"late", *race->first}, {"other", *race->other}}};
   }
+}
+
+void add_split_read(Session& session, const Journal& journal, Advice& advice, AppRun& run) {
+  auto race = find_split_read(journal, session.commits().history().comparison());
+  if (!race) return;
+  add_race(session, journal, *race, advice.sentences.size(), advice, run);
+  run.split_read = RaceReport{
+      race->table,
+      {{"read", *race->first}, {"change", *race->other}, {"second_read", *race->second_read}}};
 }
 
 // Fills in the advice, the races and the requests to show.
@@ -149,8 +165,11 @@ void explain_requests(Session& session, const Journal& journal, AppRun& run) {
     advice.sentences.push_back(duplicate->advice);
     advice.requests.insert(duplicate->request);
   }
-  add_races(journal, find_races(journal, session.commits().history().comparison()), advice, run);
-  if (advice.sentences.empty()) add_possible_causes(journal, advice);
+  add_races(session, journal, advice, run);
+  if (advice.sentences.empty()) {
+    add_possible_causes(journal, advice);
+    add_split_read(session, journal, advice, run);
+  }
   // Without other advice, the two columns say more than the list of requests.
   if (run.race_lines.empty() || advice.sentences.size() > 1)
     run.request_lines = relevant_requests(journal, advice.requests);

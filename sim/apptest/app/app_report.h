@@ -59,6 +59,7 @@ struct AppRun {
   std::vector<std::string> race_lines = {};
   std::optional<RaceReport> race = {};           // With the roles "read", "change" and "write".
   std::optional<RaceReport> late_response = {};  // With the roles "late" and "other".
+  std::optional<RaceReport> split_read = {};     // With "read", "change" and "second_read".
 
   // It had several clients, and their order can be replayed.
   [[nodiscard]] bool is_concurrent() const { return schedule.has_order && schedule.clients > 1; }

@@ -134,6 +134,11 @@ RequestRecord Session::describe(std::size_t node, const api::Request& request) c
 RequestRecord& Session::add_record(RequestRecord described) {
   while (journal_.size() >= kJournalRequestsMax && journal_.front().outcome) journal_.pop_front();
   described.id = ++last_id_;
+  // The library sends the same options as Python and Go, but only it prepares statements.
+  if (described.client_kind == ClientKind::python_or_go) {
+    has_sqlite_library_ = has_sqlite_library_ || described.only_describes;
+    if (has_sqlite_library_) described.client_kind = ClientKind::sqlite_library;
+  }
   return journal_.emplace_back(std::move(described));
 }
 

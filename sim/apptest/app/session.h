@@ -226,6 +226,7 @@ class Session {
   bool has_new_failure_ = false;
   std::uint64_t acknowledged_ = 0;  // The index of the newest write that a client saw succeed.
   bool has_streams_ = false;
+  bool has_sqlite_library_ = false;
   std::optional<std::uint64_t> abandoned_transaction_;
   bool has_lost_stream_ = false;  // The writer may belong to a stream that no client can continue.
 };

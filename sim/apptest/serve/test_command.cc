@@ -393,6 +393,7 @@ class TestCommand {
       if (shrunk_->is_concurrent()) failure["order"] = order_text(shrunk_->schedule.order);
       if (shrunk_->race) failure["race"] = race_json(*shrunk_->race);
       if (shrunk_->late_response) failure["late_response"] = race_json(*shrunk_->late_response);
+      if (shrunk_->split_read) failure["split_read"] = race_json(*shrunk_->split_read);
     }
     return boost::json::serialize(document) + "\n";
   }

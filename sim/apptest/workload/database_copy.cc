@@ -75,4 +75,10 @@ void DatabaseCopy::read(const std::function<void(PlainSqlite& database)>& reader
   reader(database);
 }
 
+void DatabaseCopy::try_out(const std::function<void(PlainSqlite& database)>& writer) const {
+  PlainSqlite database(before_run_ ? *before_run_ : file_);
+  CHECK(sql::add_extensions(database.handle(), nullptr).has_value());
+  writer(database);
+}
+
 }  // namespace lockstep::sim

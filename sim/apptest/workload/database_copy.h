@@ -24,6 +24,8 @@ class DatabaseCopy {
   bool apply(const raft::Entry& entry);
   // Calls `reader` with a read-only connection to the state after the newest whole transaction.
   void read(const std::function<void(PlainSqlite& database)>& reader);
+  // The same with a writable copy of that state, which is dropped afterwards.
+  void try_out(const std::function<void(PlainSqlite& database)>& writer) const;
 
  private:
   std::string file_;

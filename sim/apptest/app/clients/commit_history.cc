@@ -1,5 +1,7 @@
 #include "sim/apptest/app/clients/commit_history.h"
 
+#include <algorithm>
+#include <array>
 #include <utility>
 #include <variant>
 
@@ -18,29 +20,45 @@ std::size_t kept_bytes(const raft::Entry& entry) {
   return sizeof entry + entry.payload.view().size();
 }
 
+// Every run of a statement gets its request's time and the same random numbers.
+sql::StatementResult run_again(PlainSqlite& database, const RequestStatement& each) {
+  database.set_stamp(each.request->wall_time, {});
+  sql::StatementResult result = database.read(each.statement);
+  database.set_stamp({}, {});
+  return result;
+}
+
 ReadCells run_queries(PlainSqlite& database, const RequestRecord& read) {
-  if (read.queries.empty()) return std::nullopt;
+  const std::vector<RequestStatement> queries = statements_of(std::array{&read});
+  if (queries.empty()) return std::nullopt;
   std::vector<sql::Cell> cells;
-  for (const std::string& bytes : read.queries) {
-    auto command = wire::decode_command(bytes);
-    if (!command) return std::nullopt;
-    for (wire::Statement& statement : command->statements) {
-      // Hrana allows a name with its prefix, which PlainSqlite would not bind.
-      for (wire::Parameter& parameter : statement.parameters)
-        if (parameter.name.find_first_of(":@$?") == 0) parameter.name.remove_prefix(1);
-      // Both runs get the read's time and the same random numbers.
-      database.set_stamp(read.wall_time, {});
-      const sql::StatementResult result = database.read(statement);
-      database.set_stamp({}, {});
-      const auto* const rows = std::get_if<sql::Rows>(&result.outcome);
-      if (rows == nullptr) return std::nullopt;
-      cells.insert(cells.end(), rows->cells.begin(), rows->cells.end());
-    }
+  for (const RequestStatement& query : queries) {
+    const sql::StatementResult result = run_again(database, query);
+    const auto* const rows = std::get_if<sql::Rows>(&result.outcome);
+    if (rows == nullptr) return std::nullopt;
+    cells.insert(cells.end(), rows->cells.begin(), rows->cells.end());
   }
   return cells;
 }
 
 }  // namespace
+
+std::vector<RequestStatement> statements_of(std::span<const RequestRecord* const> requests) {
+  std::vector<RequestStatement> all;
+  for (const RequestRecord* const request : requests) {
+    for (const std::string& bytes : request->queries) {
+      auto command = wire::decode_command(bytes);
+      if (!command) continue;
+      for (wire::Statement& statement : command->statements) {
+        // Hrana allows a name with its prefix, which PlainSqlite would not bind.
+        for (wire::Parameter& parameter : statement.parameters)
+          if (parameter.name.find_first_of(":@$?") == 0) parameter.name.remove_prefix(1);
+        all.push_back({request, std::move(statement)});
+      }
+    }
+  }
+  return all;
+}
 
 class CommitHistory::Replay {
  public:
@@ -58,6 +76,23 @@ class CommitHistory::Replay {
       if (before[i] && after[i])
         answers[i] = before[i] == after[i] ? RowsChanged::no : RowsChanged::yes;
     return answers;
+  }
+
+  std::optional<RequestStatement> first_change(const RequestRecord& read,
+                                               std::span<const RequestStatement> writes,
+                                               std::uint64_t index) {
+    std::optional<RequestStatement> found;
+    if (!stop_before(index)) return found;
+    copy_->try_out([&](PlainSqlite& database) {
+      const ReadCells before = run_queries(database, read);
+      for (const RequestStatement& write :
+           writes.first(std::min(writes.size(), kComparedReadsMax))) {
+        if (!before || found) break;
+        run_again(database, write);
+        if (run_queries(database, read) != before) found = write;
+      }
+    });
+    return found;
   }
 
  private:
@@ -96,6 +131,12 @@ void CommitHistory::add(const raft::Entry& entry) {
 
 RowComparison CommitHistory::comparison() const {
   return Replay(*this);
+}
+
+std::optional<RequestStatement> CommitHistory::first_change(
+    const RequestRecord& read, std::span<const RequestStatement> writes,
+    std::uint64_t index) const {
+  return Replay(*this).first_change(read, writes, index);
 }
 
 }  // namespace lockstep::sim

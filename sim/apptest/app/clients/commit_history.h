@@ -23,6 +23,14 @@ enum class RowsChanged : std::uint8_t { no, yes, unknown };
 using RowComparison = std::function<std::vector<RowsChanged>(
     std::span<const RequestRecord* const> reads, std::uint64_t index)>;
 
+// One statement of a request. Its views point into RequestRecord::queries.
+struct RequestStatement {
+  const RequestRecord* request = nullptr;
+  wire::Statement statement = {};
+};
+// The statements of these requests, in order, as far as the journal has them.
+std::vector<RequestStatement> statements_of(std::span<const RequestRecord* const> requests);
+
 class CommitHistory {
  public:
   // The first entry follows the database whose main file `file` returns, instead of an empty one.
@@ -34,6 +42,11 @@ class CommitHistory {
   // index that was merged or is lower than an earlier one, for a query that plain SQLite cannot
   // run, and for all reads after the first 4,000.
   [[nodiscard]] RowComparison comparison() const;
+  // Runs `writes` one by one on the state before the commit at `index`, and returns the first that
+  // changes the result of `read`. Returns nullopt if none does, or for the reasons above.
+  [[nodiscard]] std::optional<RequestStatement> first_change(
+      const RequestRecord& read, std::span<const RequestStatement> writes,
+      std::uint64_t index) const;
 
  private:
   class Replay;

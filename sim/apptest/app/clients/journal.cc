@@ -1,10 +1,10 @@
 #include "sim/apptest/app/clients/journal.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <utility>
 #include <variant>
 
@@ -25,7 +25,6 @@ namespace {
 
 constexpr std::size_t kSqlBytesShown = 70;
 constexpr std::size_t kValueBytesShown = 30;
-constexpr std::size_t kArgumentBytesShown = 60;
 constexpr std::size_t kResultBytesShown = 60;
 // The errors of a whole request are short, so longer responses are not searched for them.
 constexpr std::size_t kErrorResponseBytesMax = 16U << 10U;
@@ -47,14 +46,15 @@ constexpr auto kDriverQueries = std::to_array<std::string_view>(
      "SELECT 1 FROM main.sqlite_master WHERE name NOT GLOB 'sqlite_*' LIMIT 1",
      "SELECT printf('DROP %s IF EXISTS main."});
 
-struct ValueText {
-  std::string operator()(wire::Null /*null*/) const { return "NULL"; }
-  std::string operator()(std::int64_t number) const { return std::to_string(number); }
-  std::string operator()(double number) const { return fmt::format("{}", number); }
-  std::string operator()(std::string_view text) const { return fmt::format("'{}'", text); }
-  std::string operator()(wire::BlobBytes blob) const {
-    return fmt::format("blob {:x}", hash64(blob.bytes));
-  }
+// Tells every two values apart.
+struct ValueHash {
+  RunningHash& hash;
+
+  void operator()(wire::Null /*null*/) const {}
+  void operator()(std::int64_t number) const { hash.add(static_cast<std::uint64_t>(number)); }
+  void operator()(double number) const { hash.add(std::bit_cast<std::uint64_t>(number)); }
+  void operator()(std::string_view text) const { hash.add(text); }
+  void operator()(wire::BlobBytes blob) const { hash.add(blob.bytes); }
 };
 
 std::string on_one_line(std::string_view text, std::size_t limit) {
@@ -102,17 +102,6 @@ bool skip_to_member(std::string_view& json, std::string_view name) {
   return false;
 }
 
-// The first Hrana values in a request or response.
-std::string hrana_values(std::string_view json) {
-  std::string values;
-  while (values.size() <= kValueBytesShown && skip_to_member(json, "value")) {
-    values += values.empty() ? "" : ", ";
-    values +=
-        json.front() == '"' ? string_after(json, "") : json.substr(0, json.find_first_of(",}"));
-  }
-  return on_one_line(values, kValueBytesShown);
-}
-
 // An ORM quotes and qualifies every name, and lists all columns. What tells its statements apart is
 // the table and the end, so a long one loses the rest first.
 std::string short_statement(std::string_view sql) {
@@ -135,36 +124,11 @@ std::string short_statement(std::string_view sql) {
   return abbreviate(line, kHeadBytes) + line.substr(tail);
 }
 
-// Drivers send BEGIN and PRAGMAs together with the application's next statement.
-bool is_preamble(std::string_view sql) {
-  const std::string keyword = first_keyword(sql);
-  return sql.empty() || keyword == "BEGIN" || keyword == "PRAGMA" || keyword == "SAVEPOINT";
-}
-
 api::hrana::Endpoint hrana_endpoint(std::string_view path) {
   using api::hrana::Endpoint;
   if (path == "/v3/cursor") return Endpoint::cursor;
   if (path == "/v1/execute") return Endpoint::v1_execute;
   return path == "/v1/batch" ? Endpoint::v1_batch : Endpoint::pipeline;
-}
-
-// Of the first statement that is no preamble. A long request is not parsed, but only searched.
-std::string hrana_arguments(const std::string& body, std::string_view path) {
-  if (body.size() > kQueryBodyBytesMax) return hrana_values(body);
-  const auto pipeline = api::hrana::parse_pipeline(body, hrana_endpoint(path));
-  if (!pipeline || pipeline->uses_stored_sql) return hrana_values(body);
-  for (const api::hrana::Operation& operation : pipeline->operations) {
-    for (const api::hrana::Step& step : operation.steps) {
-      if (is_preamble(wire::first_sql_of(step.command))) continue;
-      const auto command = wire::decode_command(step.command);
-      if (!command || command->statements.empty()) return "";
-      std::vector<std::string> values;
-      for (const wire::Parameter& parameter : command->statements.front().parameters)
-        values.push_back(std::visit(ValueText{}, parameter.value));
-      return on_one_line(fmt::format("{}", fmt::join(values, ", ")), kArgumentBytesShown);
-    }
-  }
-  return "";
 }
 
 bool only_describes(const std::string& body, std::string_view path) {
@@ -248,6 +212,11 @@ bool counts_a_row(std::string_view json, std::string_view counter) {
   return false;
 }
 
+std::string with_parameters(const std::string& sql, const wire::Statement& statement) {
+  if (statement.parameters.empty()) return sql;
+  return fmt::format("{} [{}]", sql, parameters_text(statement.parameters, kValueBytesShown));
+}
+
 // For the routes below /db.
 std::string command_in(const api::Request& request, const api::Params& params) {
   return api::parse_statements(request.body, {})
@@ -263,7 +232,7 @@ std::string baton_in(std::string_view json) {
 }
 
 void describe_queries(const api::Request& request, RequestRecord& record) {
-  if (record.access.reads.empty() || !record.access.writes.empty() ||
+  if ((record.access.reads.empty() && record.access.writes.empty()) ||
       request.body.size() > kQueryBodyBytesMax)
     return;
   const api::Target target = api::parse_target(request.target).value_or(api::Target{});
@@ -288,27 +257,24 @@ std::string request_text(const api::Request& request, std::string_view baton) {
 }
 
 void describe_effects(const api::Response& response, RequestRecord& record) {
-  std::string_view body = std::string_view(response.body).substr(0, kErrorResponseBytesMax);
+  const std::string_view body = std::string_view(response.body).substr(0, kErrorResponseBytesMax);
   const bool counts = counts_a_row(body, record.is_hrana ? "affected_row_count" : "rows_affected");
-  const bool has_columns = body.contains(record.is_hrana ? "\"cols\":[{" : "\"columns\"");
   if (record.is_hrana) {
     record.next_baton = baton_in(response.body);
     record.is_conflict = body.contains("SQLITE_BUSY");
     record.is_refused = record.access.work_count == 1 && record.transaction == 0 &&
                         body.contains(R"("code":"SQLITE_)");
-    record.returned = hrana_values(body);
-  } else if (skip_to_member(body, "values") || skip_to_member(body, "rows")) {
-    record.returned = on_one_line(body.substr(0, body.find("]}") + 1), kValueBytesShown);
   }
-  // The rows of RETURNING come without a count.
-  const bool has_rows = !record.is_hrana && !record.returned.empty() && record.returned != "[]";
-  record.changes_rows = !record.access.writes.empty() && (counts || has_rows);
+  ShownRows rows = record.is_hrana ? shown_hrana_rows(response.body, record.shown_statement)
+                                   : shown_db_rows(response.body, record.shown_statement);
+  if (!record.only_describes) record.returned = std::move(rows.text);
+  // On /db/, the rows of RETURNING come without a count.
+  record.changes_rows =
+      !record.access.writes.empty() && (counts || (rows.has_rows && !record.is_hrana));
   record.changes_no_row = !record.access.writes.empty() && record.access.work_count == 1 &&
-                          first_keyword(record.sql) != "SELECT" && !counts &&
-                          record.returned.empty() && !record.only_describes && !record.is_queued &&
-                          response.status == 200 &&
+                          first_keyword(record.sql) != "SELECT" && !counts && !rows.has_rows &&
+                          !record.only_describes && !record.is_queued && response.status == 200 &&
                           !has_member(response.body, record.is_hrana ? "message" : "error");
-  if (record.returned.empty() && has_columns && !record.only_describes) record.returned = "no rows";
 }
 
 StatementsSummary summarize_commands(const std::vector<std::string>& commands) {
@@ -321,21 +287,20 @@ StatementsSummary summarize_commands(const std::vector<std::string>& commands) {
     const auto command = wire::decode_command(bytes);
     if (!command) continue;
     for (const wire::Statement& statement : command->statements) {
-      std::vector<std::string> values;
       if (++count <= kStatementsScannedMax) summary.access.add(statement.sql);
       hash.add(statement.sql);
       shape.add(without_literals(statement.sql));
-      for (const wire::Parameter& parameter : statement.parameters)
-        hash.add(values.emplace_back(std::visit(ValueText{}, parameter.value)));
+      for (const wire::Parameter& parameter : statement.parameters) {
+        hash.add(std::uint64_t{parameter.value.index()});
+        std::visit(ValueHash{hash}, parameter.value);
+      }
       const std::string sql = on_one_line(statement.sql, kSqlBytesShown);
       const std::string keyword = first_keyword(sql);
       const bool writes = keyword != "SELECT" && keyword != "BEGIN";
       if (shows_write || (!writes && !summary.sql.empty())) continue;
       shows_write = writes;
-      summary.sql = sql;
-      if (!values.empty())
-        summary.sql += fmt::format(
-            " [{}]", on_one_line(fmt::format("{}", fmt::join(values, ", ")), kValueBytesShown));
+      summary.sql = with_parameters(sql, statement);
+      summary.shown_index = count - 1;
     }
   }
   summary.fingerprint = hash.value();
@@ -359,9 +324,12 @@ RequestRecord describe_request(const api::Request& request) {
   if (has_statements || path.starts_with("/db/load")) record.place.emplace();
   if (record.is_hrana) {
     describe_hrana(request.body, record);
-    record.arguments = hrana_arguments(request.body, path);
+    ShownHranaStatement shown = shown_hrana_statement(request.body);
+    record.shown_statement = shown.position;
+    record.arguments = std::move(shown.arguments);
     record.only_describes = only_describes(request.body, path);
   }
+  record.client_kind = client_kind_of(request, record.is_hrana);
   const auto [before, after] = around_baton(request.body, record.baton);
   record.content = hash64(after, hash64(before, hash64(request.target)));
   if (!has_statements) return record;
@@ -371,6 +339,7 @@ RequestRecord describe_request(const api::Request& request) {
   record.access = std::move(summary.access);
   record.fingerprint = summary.fingerprint;
   record.sql = std::move(summary.sql);
+  record.shown_statement.index = summary.shown_index;
   return record;
 }
 
@@ -422,6 +391,10 @@ std::string request_sql(const RequestRecord& record) {
   if (record.only_describes) return "(prepare) " + record.sql;
   return record.arguments.empty() ? record.sql
                                   : fmt::format("{} [{}]", record.sql, record.arguments);
+}
+
+std::string statement_text(const wire::Statement& statement) {
+  return with_parameters(short_statement(statement.sql), statement);
 }
 
 std::string request_effect(const RequestRecord& record) {

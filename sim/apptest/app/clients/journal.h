@@ -12,7 +12,9 @@
 
 #include "api/http/message.h"
 #include "base/time.h"
+#include "sim/apptest/app/clients/client_kind.h"
 #include "sim/apptest/app/clients/faults.h"
+#include "sim/apptest/app/clients/shown_values.h"
 #include "sim/apptest/app/clients/sql_access.h"
 #include "sim/check/history/history.h"
 
@@ -30,6 +32,7 @@ struct RequestRecord {
   std::string sql;    // The beginning of the first statement, with its values.
   std::string key;    // The Idempotency-Key.
   bool is_hrana = false;
+  ClientKind client_kind = ClientKind::http;
   bool is_lookup = false;  // Hrana without SQL or a baton, as when a driver looks for the leader.
   // It prepares its statement with Hrana's `describe`. `access` is that of the statement.
   bool only_describes = false;
@@ -50,8 +53,9 @@ struct RequestRecord {
   RequestPlace own_place;     // Like `place`, but among the requests of its client.
   std::uint64_t content = 0;  // A hash of its target and body, without the baton.
   SqlAccess access;
-  std::string arguments;  // The first values of the statement in `sql`, if it is Hrana.
-  // The statements of an ordered read as wire::Commands, unless they are long, and their time.
+  StatementPosition shown_statement;  // Where the statement in `sql` stands in the request.
+  std::string arguments;              // The first values of the statement in `sql`, if it is Hrana.
+  // The statements of an ordered request as wire::Commands, unless they are long, and their time.
   std::vector<std::string> queries;
   WallTime wall_time{};
   std::string baton;
@@ -67,7 +71,7 @@ struct RequestRecord {
   // `ok` includes SQL errors and bad requests; `fail` and `info` call for a retry.
   std::optional<check::Outcome> outcome;  // Empty while the request is open.
   std::string result;                     // What the client saw.
-  std::string returned;  // The first values of the response, even if that was lost.
+  std::string returned;  // The first rows of the statement in `sql`, even if they were lost.
   bool changes_rows = false;
   bool changes_no_row = false;  // Its only statement is a write, whose count of rows was 0.
   bool is_refused = false;  // Its only statement failed, so its entry can hold nothing but its key.
@@ -90,7 +94,7 @@ using Journal = std::deque<RequestRecord>;
 std::string baton_in(std::string_view json);
 // Fills in what the request itself says.
 RequestRecord describe_request(const api::Request& request);
-// Fills in `queries`, if the request only reads.
+// Fills in `queries`, if the request uses a table.
 void describe_queries(const api::Request& request, RequestRecord& record);
 // The beginning of the target and the body, without `baton`.
 std::string request_text(const api::Request& request, std::string_view baton);
@@ -102,7 +106,8 @@ void describe_response(const api::Response* response, RequestRecord& record);
 struct StatementsSummary {
   std::uint64_t fingerprint = 0;
   std::uint64_t shape = 0;
-  std::string sql;  // As in RequestRecord.
+  std::string sql;              // As in RequestRecord.
+  std::size_t shown_index = 0;  // Of that statement.
   SqlAccess access;
 };
 // Of encoded wire::Commands. The summary shows the first statement that is not a SELECT or BEGIN.
@@ -115,6 +120,8 @@ bool is_routine(const RequestRecord& record);
 std::string request_name(const RequestRecord& record);
 // Its statement and values, or the route of a request without SQL.
 std::string request_sql(const RequestRecord& record);
+// The same for any one statement.
+std::string statement_text(const wire::Statement& statement);
 // What it did to the database, such as ", committed at index 7", or "".
 std::string request_effect(const RequestRecord& record);
 // One printable line without its end.

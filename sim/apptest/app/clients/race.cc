@@ -1,7 +1,5 @@
 #include "sim/apptest/app/clients/race.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <cstddef>
 #include <deque>
@@ -10,18 +8,16 @@
 #include <utility>
 
 #include "api/hrana/baton.h"
-#include "sim/check/history/printable.h"
 
 namespace lockstep::sim {
 namespace {
 
-constexpr std::size_t kRaceColumnWidth = 54;
-constexpr std::size_t kRaceRequestsShown = 6;
 // Of one client. The oldest are dropped.
 constexpr std::size_t kOpenReadsMax = 16;
 // A write is taken to wait for at most this many later requests.
 constexpr std::size_t kWaitedRequestsMax = 200;
 
+using Requests = std::vector<const RequestRecord*>;
 // A client's reads that a write may still depend on, once for each table. `other` is the first
 // change by another client after the read.
 using OpenReads = std::deque<Race>;
@@ -31,18 +27,18 @@ bool tries_to_change(const RequestRecord& request) {
          (request.changes_rows || request.result.contains("constraint"));
 }
 
-bool writes_its_table(const Race& race) {
-  return race.write->access.writes.contains(race.table);
+bool can_race(const RequestRecord& request) {
+  return request.turn != 0 && !request.only_describes && !is_routine(request);
+}
+
+bool is_plain_read(const RequestRecord& request) {
+  return request.outcome == check::Outcome::ok && request.access.writes.empty() &&
+         !request.access.reads.empty();
 }
 
 // `other` was sent after `late`, and its client got the response first.
 bool overtakes(const RequestRecord& other, const RequestRecord& late) {
   return other.turn > late.turn && std::max(other.turn, other.late_turn) < late.late_turn;
-}
-
-// A transaction has no ID if it began with SAVEPOINT, or once a request of it was sent again.
-bool is_in_transaction(const RequestRecord& request) {
-  return request.transaction != 0 || api::hrana::was_issued_in_transaction(request.baton);
 }
 
 bool may_share_transaction(const RequestRecord& read, const RequestRecord& write) {
@@ -76,7 +72,7 @@ void note_request(const RequestRecord& request, OpenReads& reads, Races& found) 
         request.access.writes.contains(race.table))
       race.missed = &request;
   if (tries_to_change(request)) note_write(request, reads, found.stale_write);
-  if (request.outcome != check::Outcome::ok || !request.access.writes.empty()) return;
+  if (!is_plain_read(request)) return;
   for (const std::string& table : request.access.reads)
     reads.push_back({.first = &request, .table = table});
   while (reads.size() > kOpenReadsMax) reads.pop_front();
@@ -150,81 +146,102 @@ std::optional<Race> find_late_write(const Journal& journal) {
   return std::nullopt;
 }
 
-std::string outcome_in_race(const RequestRecord& request) {
-  return (request.returned.empty() ? request.result : request.returned) + request_effect(request);
+bool repeats(const RequestRecord& request, const RequestRecord& earlier) {
+  return request.sql == earlier.sql && request.arguments == earlier.arguments;
 }
 
-std::string stale_write_remedy(const Race& race) {
-  if (!writes_its_table(race))
-    return "check the condition again in the statement or transaction that writes";
-  const bool inserts =
-      race.write->sql.starts_with("INSERT") || race.write->sql.starts_with("insert");
-  const char* remedy = inserts ? "put the check and the insert into one transaction"
-                               : "put the read and the write into one transaction";
-  // The source may have the read inside its transaction's block, while the driver sends no BEGIN.
-  if (is_in_transaction(*race.write) && !is_in_transaction(*race.first))
-    remedy =
-        "the write's transaction began only after the read, which also happens with an implicit "
-        "BEGIN and at READ_COMMITTED. Begin it or take its lock before the read";
-  else if (is_in_transaction(*race.first))
-    remedy = "the read's transaction did not include the write. Keep it open for the write";
-  return fmt::format("{}, or {}", remedy,
-                     inserts ? "use a UNIQUE constraint with ON CONFLICT"
-                             : "make the write conditional on what was read");
+// Follows one client for find_split_read().
+struct Reader {
+  std::deque<Race> earlier;  // One for each read. `other` is the first commit that changed it.
+  std::deque<const RequestRecord*> later;  // Its requests that are still to come.
+
+  void pass(const RequestRecord& request) {
+    later.pop_front();
+    std::erase_if(earlier, [&request](const Race& race) {
+      return !request.access.writes.empty() || repeats(request, *race.first);
+    });
+    if (is_plain_read(request)) earlier.push_back({.first = &request, .table = ""});
+    if (earlier.size() > kOpenReadsMax) earlier.pop_front();
+  }
+
+  // Its next reads that see a commit of this moment, up to one that repeats an earlier read.
+  [[nodiscard]] Requests next_reads() const {
+    Requests reads;
+    for (const RequestRecord* request : later | std::views::take(kOpenReadsMax)) {
+      const auto is_repeated = [request](const Race& race) {
+        return repeats(*request, *race.first);
+      };
+      const auto has_snapshot = [request](const Race& race) {
+        return may_share_transaction(*race.first, *request);
+      };
+      if (!request->access.writes.empty() || std::ranges::any_of(earlier, is_repeated)) break;
+      if (is_plain_read(*request) && std::ranges::none_of(earlier, has_snapshot))
+        reads.push_back(request);
+    }
+    return reads;
+  }
+};
+
+// The reads whose results the commit has or may have changed, by their IDs.
+std::map<std::uint64_t, RowsChanged> changed_reads(const RequestRecord& change,
+                                                   const std::map<ClientId, Reader>& readers,
+                                                   const RowComparison& compare) {
+  Requests reads;
+  for (const auto& [client, reader] : readers) {
+    const Requests next = reader.next_reads();
+    if (client == change.client || reader.earlier.empty() || next.empty()) continue;
+    for (const Race& race : reader.earlier)
+      if (race.other == nullptr) reads.push_back(race.first);
+    reads.insert(reads.end(), next.begin(), next.end());
+  }
+  std::erase_if(reads, [&change](const RequestRecord* read) {
+    return !common_table(read->access.reads, change.published);
+  });
+  std::map<std::uint64_t, RowsChanged> changed;
+  if (reads.empty()) return changed;
+  const std::vector<RowsChanged> answers = compare(reads, change.committed_at);
+  for (std::size_t i = 0; i < reads.size(); ++i)
+    if (answers[i] != RowsChanged::no) changed.emplace(reads[i]->id, answers[i]);
+  return changed;
 }
 
-std::string stale_read_text(const Race& race) {
-  return fmt::format("Client {} read {} {} in {}, client {} changed {} in {}", race.first->client,
-                     race.is_about_rows ? "rows of" : "the table", race.table,
-                     request_name(*race.first), race.other->client,
-                     race.is_about_rows ? "them" : "it", request_name(*race.other));
-}
-
-std::string late_response_advice(const Race& race) {
-  const std::string events =
-      race.first->published.empty()
-          ? stale_read_text(race)
-          : fmt::format("Client {} changed the table {} in {}, client {} then {} it in {}",
-                        race.first->client, race.table, request_name(*race.first),
-                        race.other->client, race.other->published.empty() ? "read" : "changed",
-                        request_name(*race.other));
-  return fmt::format(
-      "A response arrived after a newer one; if the application keeps results, as in a cache, hold "
-      "a "
-      "lock from the request to the store, or store only if no other write came in between. {}, "
-      "and "
-      "client {} got its response first.",
-      events, race.other->client);
-}
-
-std::string missed_write_advice(const Race& race) {
-  return fmt::format(
-      "Two clients raced; check how many rows the conditional write changed, and {} if the count "
-      "is 0. {}, and the write in {} changed no row, but client {} still wrote in {}.",
-      is_in_transaction(*race.missed) ? "roll back and read again" : "stop or read again",
-      stale_read_text(race), request_name(*race.missed), race.write->client,
-      request_name(*race.write));
-}
-
-// Drops the requests that are farthest from the change first, but none that the advice names.
-void shorten_race(const Race& race, std::deque<const RequestRecord*>& shown) {
-  const std::set<std::uint64_t> named = race_requests(race);
-  for (std::size_t i = shown.size() - 1; i-- > 1 && shown.size() > kRaceRequestsShown;)
-    if (shown[i]->id > race.other->id && !named.contains(shown[i]->id))
-      shown.erase(shown.begin() + static_cast<std::ptrdiff_t>(i));
-  while (shown.size() > kRaceRequestsShown)
-    shown.erase(std::ranges::find_if(
-        shown, [&named](const RequestRecord* each) { return !named.contains(each->id); }));
+void note_split_reads(const RequestRecord& change, std::map<ClientId, Reader>& readers,
+                      const RowComparison& compare, std::optional<Race>& newest) {
+  const auto changed = changed_reads(change, readers, compare);
+  for (Reader& reader : readers | std::views::values) {
+    const Requests next = reader.next_reads();
+    const auto second = std::ranges::find_if(
+        next, [&changed](const RequestRecord* read) { return changed.contains(read->id); });
+    for (Race& race : reader.earlier) {
+      if (const auto own = changed.find(race.first->id); own != changed.end()) {
+        race.other = &change;
+        race.table = common_table(race.first->access.reads, change.published).value();
+        race.is_about_rows = own->second == RowsChanged::yes;
+      }
+      if (race.other == nullptr || second == next.end()) continue;
+      newest = race;
+      newest->second_read = *second;
+    }
+  }
 }
 
 }  // namespace
+
+bool writes_its_table(const Race& race) {
+  return race.write->access.writes.contains(race.table);
+}
+
+// A transaction has no ID if it began with SAVEPOINT, or once a request of it was sent again.
+bool is_in_transaction(const RequestRecord& request) {
+  return request.transaction != 0 || api::hrana::was_issued_in_transaction(request.baton);
+}
 
 Races find_races(const Journal& journal, const RowComparison& compare) {
   std::map<ClientId, OpenReads> clients;
   Races found;
   for (const RequestRecord* const each : in_order_of_effect(journal)) {
     const RequestRecord& request = *each;
-    if (request.turn == 0 || request.only_describes || is_routine(request)) continue;
+    if (!can_race(request)) continue;
     note_request(request, clients[request.client], found);
     if (request.committed_at > 0) note_commit(request, clients, compare, found);
   }
@@ -232,60 +249,44 @@ Races find_races(const Journal& journal, const RowComparison& compare) {
   return found;
 }
 
-std::string race_advice(const Race& race) {
-  if (race.write == nullptr) return check::printable(late_response_advice(race));
-  if (race.missed != nullptr) return check::printable(missed_write_advice(race));
-  return check::printable(fmt::format(
-      "Two clients raced; {}. {}, and client {} then wrote in {} without reading again.{}",
-      stale_write_remedy(race), stale_read_text(race), race.write->client,
-      request_name(*race.write),
-      race.write->id < race.other->id
-          ? " That write was sent before the change committed, but took effect after it."
-          : ""));
-}
-
-std::set<std::uint64_t> race_requests(const Race& race) {
-  std::set<std::uint64_t> ids;
-  for (const RequestRecord* request : {race.first, race.other, race.missed, race.write})
-    if (request != nullptr) ids.insert(request->id);
-  return ids;
-}
-
-std::vector<std::string> race_lines(const Journal& journal, const Race& race) {
-  const bool is_late = race.write == nullptr;
-  std::deque<const RequestRecord*> shown;
-  for (const RequestRecord& request : journal)
-    if (request.turn >= race.first->turn && request.place &&
-        (&request == race.other || !is_routine(request)) &&
-        request.turn <=
-            (is_late ? race.first->late_turn : std::max(race.write->turn, race.other->turn)) &&
-        (request.client == race.first->client || request.client == race.other->client))
-      shown.push_back(&request);
-  const std::size_t all = shown.size();
-  shorten_race(race, shown);
-  std::vector<std::string> lines{
-      fmt::format("race ({} of {} requests of the two clients):", shown.size(), all),
-      fmt::format("{:8}{:{}}client {}", "", fmt::format("client {}", race.first->client),
-                  kRaceColumnWidth, race.other->client)};
-  const auto add = [&](const RequestRecord& request, bool has_number, const std::string& text) {
-    const std::size_t indent = request.client == race.first->client ? 0 : kRaceColumnWidth;
-    lines.push_back(check::printable(fmt::format(
-        "{:>6}  {:{}}{}", has_number ? place_text(*request.place) : "", "", indent, text)));
-  };
-  for (const RequestRecord* request : shown) {
-    add(*request, true, request_sql(*request));
-    const std::string outcome = "  -> " + outcome_in_race(*request);
-    if (request != race.first)
-      add(*request, false, outcome);
-    else
-      add(*request, false,
-          is_late ? "  (executed, but the response is held)"
-                  : outcome + "  <- this read goes stale");
+std::optional<Race> find_split_read(const Journal& journal, const RowComparison& compare) {
+  Requests requests = in_order_of_effect(journal);
+  std::erase_if(requests, [](const RequestRecord* request) { return !can_race(*request); });
+  std::map<ClientId, Reader> readers;
+  for (const RequestRecord* request : requests) readers[request->client].later.push_back(request);
+  std::optional<Race> newest;
+  for (const RequestRecord* request : requests) {
+    readers[request->client].pass(*request);
+    if (request->committed_at > 0) note_split_reads(*request, readers, compare, newest);
   }
-  if (is_late)
-    add(*race.first, true,
-        "  -> " + outcome_in_race(*race.first) + "  <- the response arrives only now");
-  return lines;
+  return newest;
+}
+
+void find_cause(const Journal& journal, const CommitHistory& history, Race& race) {
+  if (!race.first->published.empty()) return;
+  Requests writes;
+  for (const RequestRecord& request : journal)
+    if (request.changes_rows && request.place && request.id <= race.other->id &&
+        (&request == race.other ||
+         (request.transaction != 0 && request.transaction == race.other->transaction)))
+      writes.push_back(&request);
+  const std::vector<RequestStatement> statements = statements_of(writes);
+  std::optional<RequestStatement> cause =
+      history.first_change(*race.first, statements, race.other->committed_at);
+  for (const RequestStatement& each : statements) {
+    SqlAccess access;
+    access.add(each.statement.sql);
+    if (!cause && access.writes.contains(race.table)) cause = each;
+  }
+  if (cause) {
+    race.cause = cause->request;
+    if (race.cause->access.work_count > 1) race.cause_sql = statement_text(cause->statement);
+    return;
+  }
+  const auto found = std::ranges::find_if(writes, [&race](const RequestRecord* each) {
+    return each->access.writes.contains(race.table);
+  });
+  if (found != writes.end()) race.cause = *found;
 }
 
 }  // namespace lockstep::sim

@@ -1,13 +1,11 @@
 // Finds races in the journal. In the first kind, one client read rows, another client changed them,
 // and the first client then wrote without reading them again. In the second kind, a client got its
-// response only after another client had got the response to a conflicting request.
+// response only after another client had got the response to a conflicting request. In the third
+// kind, two reads of one client saw the states before and after another client's commit.
 #pragma once
 
-#include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
-#include <vector>
 
 #include "sim/apptest/app/clients/commit_history.h"
 #include "sim/apptest/app/clients/journal.h"
@@ -16,13 +14,20 @@ namespace lockstep::sim {
 
 // The pointers lead into the journal.
 struct Race {
-  const RequestRecord* first = nullptr;  // The read, or the request whose response was late.
-  const RequestRecord* other = nullptr;  // The other client's request that came in between.
-  const RequestRecord* write = nullptr;  // Null for a late response.
+  const RequestRecord* first = nullptr;        // The read, or the request whose response was late.
+  const RequestRecord* other = nullptr;        // The other client's request that came in between.
+  const RequestRecord* write = nullptr;        // Only for the first kind.
+  const RequestRecord* second_read = nullptr;  // Only for the third kind.
   // A write to `table` that changed no row after `other`, if `write` then changed another table.
   const RequestRecord* missed = nullptr;
   std::string table;
   bool is_about_rows = false;  // `other` is known to have changed the rows that `first` read.
+  // The write that changed what `first` read: `other`, or a request of the transaction that it
+  // commits. If that request has several statements, `cause_sql` is the one that did it.
+  const RequestRecord* cause = nullptr;
+  std::string cause_sql = {};
+
+  [[nodiscard]] bool is_late_response() const { return write == nullptr && second_read == nullptr; }
 };
 
 struct Races {
@@ -34,10 +39,15 @@ struct Races {
 };
 
 Races find_races(const Journal& journal, const RowComparison& compare);
-std::string race_advice(const Race& race);
-// The IDs of its two to four requests.
-std::set<std::uint64_t> race_requests(const Race& race);
-// The requests of the two clients in two columns, below a heading. Each line is printable.
-std::vector<std::string> race_lines(const Journal& journal, const Race& race);
+// The newest race of the third kind. Correct programs have them too. The client wrote nothing
+// between the two reads, and repeated no earlier one.
+std::optional<Race> find_split_read(const Journal& journal, const RowComparison& compare);
+// Fills in `cause`, unless `first` is a write. If `history` cannot tell which write it is, this
+// takes the first one to the race's table.
+void find_cause(const Journal& journal, const CommitHistory& history, Race& race);
+
+// Precondition: the race has a `write`.
+bool writes_its_table(const Race& race);
+bool is_in_transaction(const RequestRecord& request);
 
 }  // namespace lockstep::sim
