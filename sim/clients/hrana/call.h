@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/clients/hrana/options.h"
 #include "sql/result.h"
 
 namespace lockstep::sim::hrana {
@@ -87,6 +88,12 @@ struct Outcome {
   std::string affected = {};
   std::string rowid = {};      // Empty if it is null.
   bool is_autocommit = false;  // Only of `get_autocommit`.
+  // text() leaves the following out. These three are empty without the option `c-api`.
+  std::string extended_code = {};
+  std::string origins = {};  // Of `describe`: "DATABASE.TABLE.COLUMN;" for each column.
+  std::vector<std::string> counters = {};  // last_insert_rowid, changes and total_changes.
+  // POST / reports only the names of the columns, in place of `columns` and `rowid`.
+  std::optional<std::vector<std::string>> names = {};
 
   [[nodiscard]] bool is_ok() const { return status == Status::ok; }
   [[nodiscard]] bool has_failed() const { return status == Status::error; }
@@ -153,7 +160,7 @@ struct Call {
   bool is_rerun = false;
   Flaw flaw = Flaw::none;
   Excess excess = Excess::none;
-  bool asks_for_facts = false;  // It has all of X-Lockstep-Options, as our own clients do.
+  Options options = {};
 
   [[nodiscard]] bool closes() const {
     return !operations.empty() && operations.back().kind == Operation::Kind::close;

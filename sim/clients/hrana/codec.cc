@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/base64.h"
+#include "sim/clients/requests.h"
 
 namespace lockstep::sim::hrana {
 namespace {
@@ -132,12 +133,16 @@ class ReplyDecoder {
     std::string_view rest = response.body;
     const bool has_lines = response.status == 200 && call_.endpoint == Call::Endpoint::cursor;
     Outcome parts;
-    while (call_.asks_for_facts && rest.starts_with('[')) {
+    while (call_.options.parts && rest.starts_with('[')) {
       const json::value rows = parse(take_line(rest));
       for (const json::value& row : list_of(rows)) add_row(row, parts);
     }
     require(has_header(response, "Content-Type", "application/x-ndjson") == !parts.rows.empty());
     is_lost_ = has_header(response, "X-Lockstep-Stream", "lost");
+    is_stored_ = has_header(response, "X-Lockstep-Replayed", "true");
+    // Without the option, only this header hints at a lost stream.
+    may_be_lost_ =
+        call_.options.loss ? is_lost_ : !header_of(response, "X-Lockstep-Reason").empty();
     const json::value head = parse(has_lines ? take_line(rest) : rest);
     if (response.status != 200) {
       reply.error = error_of(head);
@@ -147,13 +152,14 @@ class ReplyDecoder {
     } else {
       if (!at(head, "baton").is_null()) reply.baton = text_at(head, "baton");
       require(at(head, "base_url").is_null());
+      require(!is_stored_ || call_.options.resume || reply.baton.empty());
       if (has_lines) reply.results.push_back(cursor_of(rest));
       if (!has_lines) reply.results = results_of(list_at(head, "results"));
       if (!parts.rows.empty()) put_first(std::move(parts), reply);
     }
     const Outcome* const error = reply.first_error();
-    require(is_lost_ ? call_.asks_for_facts
-                     : !call_.asks_for_facts || error == nullptr ||
+    require(is_lost_ ? call_.options.loss
+                     : !call_.options.loss || error == nullptr ||
                            !error->message.starts_with("the stream was lost"));
     return is_valid_ ? std::optional(std::move(reply)) : std::nullopt;
   }
@@ -161,6 +167,9 @@ class ReplyDecoder {
  private:
   static bool has_header(const api::Response& response, const char* name, const char* value) {
     return std::ranges::count(response.headers, api::Headers::value_type(name, value)) > 0;
+  }
+  static bool has_member(const json::value& object, const char* name) {
+    return object.is_object() && object.get_object().contains(name);
   }
   // The rows of the parts belong to the last statement, unless that has failed.
   void put_first(Outcome parts, Reply& reply) {
@@ -174,10 +183,9 @@ class ReplyDecoder {
   // Checks `used_writer` against the statements of this request that precede the operation.
   void check_writer_use(const json::value& response,
                         const std::vector<std::vector<Outcome>>& done) {
-    if (!call_.asks_for_facts || is_lost_) {
-      require(response.is_object() && !response.get_object().contains("used_writer"));
-      return;
-    }
+    const bool is_reported = has_member(response, "used_writer");
+    if (!call_.options.writer || is_lost_) require(!is_reported);
+    if (!call_.options.writer || (may_be_lost_ && !is_reported)) return;
     bool has_written = false;
     bool only_reads = call_.baton.empty();
     for (std::size_t i = 0; i < done.size(); ++i) {
@@ -247,7 +255,7 @@ class ReplyDecoder {
   std::string text_of_cell(const json::value& cell) {
     std::string text = text_at(cell, "value");
     const bool is_replaced = text == kReplacedText;
-    const bool is_exact = is_replaced && call_.asks_for_facts;
+    const bool is_exact = is_replaced && call_.options.bytes;
     require(cell.get_object().contains("base64") == is_exact);
     if (is_exact) return bytes_of_cell(cell);
     return is_replaced ? kInvalidText : text;
@@ -276,9 +284,23 @@ class ReplyDecoder {
       outcome.rowid = text_at(result, "last_insert_rowid");
   }
   Outcome error_of(const json::value& error) {
-    return {.status = Status::error,
-            .code = text_at(error, "code"),
-            .message = text_at(error, "message")};
+    Outcome outcome{.status = Status::error,
+                    .code = text_at(error, "code"),
+                    .message = text_at(error, "message")};
+    if (has_member(error, "extended_code") && require(call_.options.c_api))
+      outcome.extended_code = json::serialize(at(error, "extended_code"));
+    else if (call_.options.c_api)
+      outcome.extended_code = "null";
+    return outcome;
+  }
+  // A stored response may lack the counters.
+  Outcome state_of(const json::value& response) {
+    Outcome outcome{.status = Status::ok, .is_autocommit = flag_at(response, "is_autocommit")};
+    const bool has_counters = has_member(response, "changes");
+    require(has_counters ? call_.options.c_api : !call_.options.c_api || is_stored_);
+    for (const char* name : {"last_insert_rowid", "changes", "total_changes"})
+      if (has_counters) outcome.counters.push_back(text_at(response, name));
+    return outcome;
   }
   Outcome statement_of(const json::value& result) {
     Outcome outcome = columns_of(result);
@@ -288,6 +310,13 @@ class ReplyDecoder {
   }
   Outcome description_of(const json::value& result) {
     Outcome outcome = columns_of(result);
+    for (const json::value& column : list_at(result, "cols")) {
+      if (!require(has_member(column, "origin") == call_.options.c_api) || !call_.options.c_api)
+        break;
+      outcome.origins +=
+          fmt::format("{}.{}.{};", text_or_null_at(column, "database"),
+                      text_or_null_at(column, "table"), text_or_null_at(column, "origin"));
+    }
     for (const json::value& parameter : list_at(result, "params"))
       outcome.columns += fmt::format(" parameter {};", text_or_null_at(parameter, "name"));
     outcome.columns += fmt::format(" explain {}; read-only {}", flag_at(result, "is_explain"),
@@ -318,9 +347,8 @@ class ReplyDecoder {
     if (operation.kind == batch) return batch_of(at(response, "result"), operation.steps.size());
     if (operation.kind == execute) return {statement_of(at(response, "result"))};
     if (operation.kind == describe) return {description_of(at(response, "result"))};
-    return {
-        {.status = Status::ok,
-         .is_autocommit = operation.kind == get_autocommit && flag_at(response, "is_autocommit")}};
+    if (operation.kind == get_autocommit) return {state_of(response)};
+    return {{.status = Status::ok}};
   }
 
   std::vector<std::vector<Outcome>> results_of(const json::array& results) {
@@ -366,6 +394,8 @@ class ReplyDecoder {
   const json::array empty_;
   bool is_valid_ = true;
   bool is_lost_ = false;
+  bool may_be_lost_ = false;
+  bool is_stored_ = false;
 };
 
 }  // namespace
@@ -386,8 +416,7 @@ api::Request encode_call(const Call& call) {
       .headers = {{"content-type", "application/json"}},
       .body = "{" + baton + operations + "}"};
   if (!call.key.empty()) request.headers.emplace_back("idempotency-key", call.key);
-  if (call.asks_for_facts)
-    request.headers.emplace_back("x-lockstep-options", "identity, writer, bytes, loss, parts");
+  call.options.add_to(request);
   if (call.flaw == Flaw::other_cluster)
     request.headers.emplace_back("x-lockstep-cluster-id", std::string(32, 'f'));
   return request;

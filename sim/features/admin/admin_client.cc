@@ -4,14 +4,18 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 #include <vector>
 
 #include "api/http/cross_site.h"
 #include "base/base64.h"
 #include "sim/features/admin/marked_writes.h"
+#include "sim/features/admin/membership_watch.h"
 #include "sim/features/admin/permission_table.h"
 #include "sim/features/admin/probe.h"
 #include "sim/features/admin/statistics_oracle.h"
@@ -23,6 +27,8 @@ namespace {
 
 constexpr Duration kProbeTimeout = seconds(3);
 constexpr std::uint64_t kProbePauseMaxMs = 700;
+constexpr std::uint64_t kOverlapMaxUs = 15'000;
+constexpr LogIndex kNotHeld{UINT64_MAX};
 constexpr std::uint64_t kTransferPauseMaxMs = 12'000;
 // Each is kept until the end of the run.
 constexpr unsigned kBackupsMax = 4;
@@ -41,8 +47,22 @@ std::string draw_authorization(Rng& rng, const Login& login) {
 class AdminClient::Run {
  public:
   explicit Run(World& world)
-      : world_(world), rng_(world.rng().derive("admin client")), watched_(world.size()) {
+      : world_(world),
+        rng_(world.rng().derive("admin client")),
+        watched_(world.size()),
+        writes_(world) {
     world.on_step.listen([this](const Machine& machine) { watch(machine); });
+    world.on_request.listen([this](std::size_t, const api::Request& request) { arrive(request); });
+    world.on_sent.listen([this](const Machine& machine, const wire::Frame& frame, Promise) {
+      watch_images(watched_[machine.number()], frame);
+    });
+    world.on_open.listen(
+        [this](const Machine& machine) { watched_[machine.number()].log_held_from = kNotHeld; });
+    // An image may have been sent before this client began.
+    for (std::size_t i = 0; i < world.size(); ++i)
+      if (world.machine(i).running() && world.machine(i).node().core().first_index() > LogIndex{1})
+        watched_[i].log_held_from = world.machine(i).node().core().first_index().prev();
+    world.part<MembershipWatch>();
     watch_statistics(world);
     world.final_checks.emplace_back([this] { finish(); });
   }
@@ -58,27 +78,27 @@ class AdminClient::Run {
   }
 
   void send_any() {
-    const std::uint64_t choice = rng_.below(20);
-    const std::size_t machine = rng_.below(world_.size());
-    const std::optional<Login> login = draw_login();
-    if (choice < 6) return send(machine, login, draw_status_probe(rng_, world_));
-    if (choice < 10) return send(machine, login, draw_protocol_probe(rng_, world_));
-    if (choice < 12) return send(machine, login, draw_operator_probe(rng_, world_));
-    if (choice < 15) return send(machine, login, writes_.draw(rng_, machine, login));
-    if (choice == 15) return send_and_cancel(machine);
+    const std::uint64_t choice = rng_.below(24);
+    ProbeSender sender = draw_sender();
+    if (choice < 6) return send(sender, draw_status_probe(rng_, world_));
+    if (choice < 10) return send(sender, draw_protocol_probe(rng_, world_));
+    if (choice == 10) return send(sender, draw_operator_probe(rng_));
+    if (choice == 11) return send_overlapping(sender, draw_snapshot_probe);
+    if (choice == 12) return send_overlapping(sender, draw_settings_probe);
+    if (choice < 17) return send(sender, writes_.draw(rng_, sender));
+    if (choice == 17) return send_and_cancel(sender);
     const unsigned backups_max = world_.swarm().ballast_bytes > 0 ? 1 : kBackupsMax;
-    if (choice == 16 && backups_sent_++ < backups_max) {
-      Probe backup = draw_backup_probe(rng_);
-      return send(lagging_or(machine), login, std::move(backup));
+    if (choice == 18 && backups_sent_++ < backups_max) {
+      sender.machine = lagging_or(sender.machine);
+      return send(sender, draw_backup_probe(rng_));
     }
-    if (choice == 17 && rng_.chance(1, 2)) return send(machine, login, draw_function_probe(rng_));
-    send(machine, login, draw_value_probe(rng_));
+    if (choice == 19 && rng_.chance(1, 2)) return send(sender, draw_function_probe(rng_));
+    send(sender, choice < 22 ? draw_value_probe(rng_) : draw_argument_probe(rng_));
   }
 
   void send_transfer() {
-    const std::size_t machine = rng_.below(world_.size());
-    const std::optional<Login> login = draw_login();
-    send(machine, login, draw_transfer_probe(rng_, world_));
+    const ProbeSender sender = draw_sender();
+    send(sender, draw_transfer_probe(rng_, world_));
   }
 
  private:
@@ -87,16 +107,29 @@ class AdminClient::Run {
     TimePoint had_leader{};  // The last step that began or ended with one.
     LogIndex readable;
     std::uint64_t openings = 0;  // It grows whenever the node's state has gone back.
+    LogIndex log_held_from = kNotHeld;
   };
   struct Sent {
     Probe probe;
     std::size_t machine = 0;
     std::optional<Login> login;
     TimePoint at{};
-    LogIndex committed;
-    LogIndex readable;
+    // These are set when the request arrives.
+    LogIndex committed = {};
+    LogIndex readable = {};
+    LogIndex snapshot = {};
+    Term term = {};
     std::uint64_t openings = 0;
   };
+
+  // A node keeps the log behind an image that it has offered, and compacts none while it installs
+  // one.
+  static void watch_images(Watched& watched, const wire::Frame& frame) {
+    if (std::holds_alternative<wire::ImageAsk>(frame.body)) watched.log_held_from = {};
+    const auto* const reply = std::get_if<wire::ImageReply>(&frame.body);
+    if (reply != nullptr && reply->kind == wire::ImageReply::Kind::head)
+      watched.log_held_from = std::min(watched.log_held_from, reply->head.at.index);
+  }
 
   void watch(const Machine& machine) {
     Watched& watched = watched_[machine.number()];
@@ -120,38 +153,36 @@ class AdminClient::Run {
     return machine;
   }
 
-  [[nodiscard]] std::optional<Login> application() const {
-    if (users_of(world_) == nullptr) return std::nullopt;
-    return users_of(world_)->logins().front();
+  ProbeSender draw_sender() {
+    ProbeSender sender{.machine = rng_.below(world_.size()), .login = {}};
+    if (users_of(world_) != nullptr) sender.login = users_of(world_)->draw_login(rng_);
+    return sender;
   }
 
-  std::optional<Login> draw_login() {
-    if (users_of(world_) == nullptr || rng_.chance(1, 8)) return std::nullopt;
-    const std::vector<Login>& all = users_of(world_)->logins();
-    Login login = all[rng_.below(all.size())];
-    if (rng_.chance(3, 4)) return login;
-    const std::string& right = login.password;
-    return one_of<Login>(rng_, {{login.user, right + right},
-                                {login.user, right.substr(0, right.size() - 1)},
-                                {login.user, ""},
-                                {login.user, all.back().password},
-                                {"stranger", right},
-                                {"*", ""}});
+  // A later request meets the work of an earlier one, and a write commits in between.
+  void send_overlapping(const ProbeSender& sender, Probe (*draw)(Rng&, const World&)) {
+    send(sender, draw(rng_, world_));
+    if (rng_.chance(1, 3)) return;
+    send(sender, writes_.draw(rng_, sender));
+    for (std::uint64_t left = rng_.between(1, 3); left > 0; --left)
+      world_.queue().after(microseconds(rng_.below(kOverlapMaxUs)),
+                           [this, sender, draw] { send(sender, draw(rng_, world_)); });
   }
 
   // Lists the statements while a slow one of this client runs, and cancels it if it is there.
-  void send_and_cancel(std::size_t machine) {
-    auto [probe, mark] = writes_.draw_slow(rng_, machine, application());
+  void send_and_cancel(const ProbeSender& sender) {
+    const std::size_t machine = sender.machine;
+    auto [probe, mark] = writes_.draw_slow(rng_, sender);
     const std::string scope =
         probe.request.target.starts_with("/db/query") ? "?noleader" : "?timeout=2s";
-    send(machine, application(), std::move(probe));
+    send(sender, std::move(probe));
     const auto cancel = [this, machine, scope, own = mark](const Exchange& exchange) {
       if (exchange.fate != Fate::answered || exchange.response.status != 200) return;
       const JsonCheck list(exchange.response.body);
       for (std::size_t i = 0; i < list.size("/statements"); ++i) {
         if (!list.at(fmt::format("/statements/{}/sql", i)).contains(own)) continue;
         const std::string id = list.at(fmt::format("/statements/{}/id", i));
-        send(machine, application(),
+        send({machine, draw_sender().login},
              {.request = http_request("DELETE", "/statements/" + id + scope),
               .statuses = {200, 404, 500}});
       }
@@ -162,7 +193,8 @@ class AdminClient::Run {
     });
   }
 
-  void send(std::size_t machine, const std::optional<Login>& login, Probe probe) {
+  void send(const ProbeSender& sender, Probe probe) {
+    const auto& [machine, login] = sender;
     api::Request& request = probe.request;
     request.client = std::make_shared<const std::string>(fmt::format("admin:{}", ++requests_));
     request.headers.emplace_back(kOwnLoginHeader, "");
@@ -170,18 +202,34 @@ class AdminClient::Run {
     if (rng_.chance(1, 4)) request.headers.emplace_back("x-request-id", *request.client);
     // Only a node may say this of a request.
     if (rng_.chance(1, 4)) request.headers.emplace_back("lockstep-user", "app");
-    const Machine& node = world_.machine(machine);
-    const auto sent = std::make_shared<const Sent>(
-        Sent{.probe = std::move(probe),
-             .machine = machine,
-             .login = login,
-             .at = world_.now(),
-             .committed = LogIndex{world_.raft_oracle().committed().size()},
-             .readable = node.running() ? node.node().newest_hash().index : LogIndex{},
-             .openings = openings(machine)});
+    const std::string client = *request.client;
+    const auto sent = std::make_shared<Sent>(
+        Sent{.probe = std::move(probe), .machine = machine, .login = login, .at = world_.now()});
+    under_way_[client] = sent;
     world_.clients().send(
-        machine, sent->probe.request, kProbeTimeout, [](const Exchange&) {},
+        machine, sent->probe.request, kProbeTimeout,
+        [this, sent](const Exchange& exchange) { follow_up(*sent, exchange); },
         [this, sent](const api::Response& response) { judge(*sent, response); });
+  }
+
+  void arrive(const api::Request& request) {
+    const auto found = under_way_.extract(request.client != nullptr ? *request.client : "");
+    if (found.empty()) return;
+    Sent& sent = *found.mapped();
+    sent.committed = LogIndex{world_.raft_oracle().committed().size()};
+    sent.openings = openings(sent.machine);
+    const Machine& machine = world_.machine(sent.machine);
+    if (!machine.running()) return;
+    sent.readable = machine.node().newest_hash().index;
+    sent.snapshot = machine.node().status().durable;
+    sent.term = machine.node().core().term();
+  }
+
+  void follow_up(const Sent& sent, const Exchange& exchange) {
+    if (!sent.probe.follow_up || exchange.fate != Fate::answered) return;
+    ProbeSender next = draw_sender();
+    if (rng_.chance(1, 2)) next.login = sent.login;
+    if (auto probe = sent.probe.follow_up(exchange.response, next)) send(next, std::move(*probe));
   }
 
   void judge(const Sent& sent, const api::Response& response) {
@@ -206,16 +254,19 @@ class AdminClient::Run {
     check("response breaks the HTTP API", check_envelope(probe, response));
     if (!probe.check) return;
     const Watched& watched = watched_[sent.machine];
+    const bool is_same_opening = openings(sent.machine) == sent.openings;
     check(probe.rule,
           probe.check({.world = world_,
                        .machine = machine,
                        .response = response,
                        .backups = backups_,
                        .committed_before = sent.committed,
-                       .readable_before =
-                           openings(sent.machine) == sent.openings ? sent.readable : LogIndex{},
+                       .readable_before = is_same_opening ? sent.readable : LogIndex{},
+                       .snapshot_before = is_same_opening ? sent.snapshot : LogIndex{},
+                       .term_before = sent.term,
                        .knew_leader = watched.has_leader || watched.had_leader >= sent.at ||
-                                      machine.node().core().leader().has_value()}));
+                                      machine.node().core().leader().has_value(),
+                       .log_held_from = watched.log_held_from}));
   }
 
   [[nodiscard]] bool permits(std::size_t machine, const Sent& sent) const {
@@ -249,8 +300,8 @@ class AdminClient::Run {
         return world_.machine(i).name() + " served it, although its users file does not allow it";
     }
     // Hrana has one message for both refusals.
-    const bool may_be_refused = any_forbids && (response.body.starts_with("remote ") ||
-                                                sent.probe.request.target.contains("/pipeline"));
+    const bool may_be_refused =
+        any_forbids && (response.body.starts_with("remote ") || sent.probe.is_hrana);
     return status != 401 || may_be_refused ? "" : "the users file allows it";
   }
 
@@ -299,7 +350,7 @@ class AdminClient::Run {
   }
 
   void finish() {
-    writes_.judge(world_);
+    writes_.judge();
     sql::DatabaseOptions options = world_.swarm().node.database;
     options.seed = 1;
     backups_.judge(world_.violations(), world_.now(),
@@ -310,6 +361,7 @@ class AdminClient::Run {
   Rng rng_;
   std::vector<Watched> watched_;
   MarkedWrites writes_;
+  std::map<std::string, std::shared_ptr<Sent>> under_way_;  // By api::Request::client.
   BackupOracle backups_;
   std::uint64_t requests_ = 0;
   unsigned backups_sent_ = 0;

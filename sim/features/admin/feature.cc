@@ -1,6 +1,7 @@
 // Users, permissions, status pages and the requests of operators.
 #include "sim/clients/drills/drills.h"
 #include "sim/features/admin/admin_client.h"
+#include "sim/features/admin/join_oracle.h"
 #include "sim/features/admin/statistics_oracle.h"
 #include "sim/features/admin/users.h"
 #include "sim/features/features.h"
@@ -38,6 +39,7 @@ Feature admin_feature() {
     };
     world.on_node_options.listen(configure);
     world.on_handler_options.listen(configure);
+    if (world.swarm().keeps_history) world.part<JoinOracle>();
   };
   feature.recovered = inspect_all_statistics;
   return feature;

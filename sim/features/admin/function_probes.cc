@@ -91,25 +91,29 @@ std::string result_of_sqlite(const std::string& query) {
 
 }  // namespace
 
-Probe draw_function_probe(Rng& rng) {
-  const std::string query = fmt::format(
-      "SELECT typeof(v)||' '||length(v)||' '||hex(substr(v,1,30))||hex(substr(v,-30)) "
-      "FROM (SELECT coalesce({},'no value') AS v LIMIT 1 OFFSET 0)",
-      draw_function_call(rng));
+Probe single_value_probe(const std::string& query, std::function<std::string()> expected) {
   Probe probe{.request = http_request("POST", "/db/query?level=none", query),
               .rule = "query result differs from plain SQLite"};
   probe.request.headers = {{"content-type", "text/plain"}};
-  probe.check = [query](const ProbeOutcome& seen) -> std::string {
+  probe.check = [expected = std::move(expected)](const ProbeOutcome& seen) -> std::string {
     if (seen.response.status != 200) return "";
     JsonCheck body(seen.response.body);
     const std::string error = body.at("/results/0/error");
     if (body.at("/error") != "absent" || error == sql::kReadInterrupted || error == sql::kNoShare)
       return "";
     body.expect("/results/0/error", "absent");
-    body.expect("/results/0/values/0/0", result_of_sqlite(query));
+    body.expect("/results/0/values/0/0", expected());
     return body.problem();
   };
   return probe;
+}
+
+Probe draw_function_probe(Rng& rng) {
+  const std::string query = fmt::format(
+      "SELECT typeof(v)||' '||length(v)||' '||hex(substr(v,1,30))||hex(substr(v,-30)) "
+      "FROM (SELECT coalesce({},'no value') AS v LIMIT 1 OFFSET 0)",
+      draw_function_call(rng));
+  return single_value_probe(query, [query] { return result_of_sqlite(query); });
 }
 
 }  // namespace lockstep::sim

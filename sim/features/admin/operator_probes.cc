@@ -1,33 +1,19 @@
-// Probes of what an operator does: backups, snapshots, settings, removals and transfers of
-// leadership.
+// Probes of what an operator does: backups, snapshots, settings, statistics, removals and transfers
+// of leadership. A request that reports success must have had its effect.
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "node/common/settings.h"
+#include "sim/features/admin/membership_watch.h"
 #include "sim/features/admin/probe.h"
+#include "sql/statistics/statistics.h"
 
 namespace lockstep::sim {
 namespace {
-
-Probe snapshot_probe(Rng& rng) {
-  const auto check = [](const ProbeOutcome& seen) -> std::string {
-    const LogIndex snapshot = seen.machine.node().status().durable;
-    // A snapshot cannot end inside a transaction of several entries.
-    const auto& committed = seen.world.raft_oracle().committed();
-    LogIndex last = std::min(seen.readable_before, LogIndex{committed.size()});
-    while (last > snapshot &&
-           seen.world.write_oracle().writes(last, committed[last.value - 1].term).empty())
-      last = last.prev();
-    if (seen.response.status >= 500 || snapshot >= last) return "";
-    return fmt::format("the snapshot is at index {}, but index {} was applied before the request",
-                       snapshot.value, last.value);
-  };
-  return {.request = http_request("POST", one_of(rng, {"/snapshot", "/snapshot?trailing_logs=3"})),
-          .statuses = {200, 204, 500},
-          .check = check};
-}
 
 // A request that waits for the leader, which may fail to answer.
 Probe leader_probe(const char* method, const std::string& path, std::string body, unsigned status) {
@@ -35,10 +21,88 @@ Probe leader_probe(const char* method, const std::string& path, std::string body
           .statuses = {status, 500}};
 }
 
+// The lowest index that a snapshot must have if it was requested in the probe.
+LogIndex snapshot_due(const ProbeOutcome& seen) {
+  // A snapshot cannot end inside a transaction of several entries.
+  const auto& committed = seen.world.raft_oracle().committed();
+  LogIndex last = std::min(seen.readable_before, LogIndex{committed.size()});
+  while (last > seen.snapshot_before &&
+         seen.world.write_oracle().writes(last, committed[last.value - 1].term).empty())
+    last = last.prev();
+  return last;
+}
+
+std::string check_snapshot(const ProbeOutcome& seen, std::optional<std::uint64_t> trailing_logs) {
+  if (seen.response.status >= 500) return "";
+  const LogIndex snapshot = seen.machine.node().status().durable;
+  const LogIndex due = snapshot_due(seen);
+  if (snapshot < due)
+    return fmt::format("the snapshot is at index {}, but index {} was applied before the request",
+                       snapshot.value, due.value);
+  if (seen.response.status == 200 && snapshot == seen.snapshot_before)
+    return fmt::format("the snapshot is still at index {}; expected HTTP 204", snapshot.value);
+  // The log keeps what the archive lacks, and only the node knows how much that is.
+  if (!trailing_logs || (seen.world.swarm().archives && excluded("trailing_logs with an archive")))
+    return "";
+  const LogIndex first = seen.machine.node().core().first_index();
+  if (first.value + *trailing_logs > due.value || first > seen.log_held_from) return "";
+  return fmt::format("the log begins at index {}, although the snapshot is at index {} or later",
+                     first.value, due.value);
+}
+
+// The setting must have been committed with this value, by an entry that changes nothing else.
+Probe setting_probe(const char* name, bool node::ClusterSettings::* setting, bool value) {
+  Probe probe = leader_probe("POST", "/settings", fmt::format(R"({{"{}": {}}})", name, value), 200);
+  const auto has_value = [setting, value](const MembershipWatch::Change& change) {
+    const auto after = node::settings_of(change.after);
+    auto expected = node::settings_of(change.before);
+    if (!after || (*after).*setting != value) return false;
+    if (!expected || (*expected).*setting == value) return true;
+    (*expected).*setting = value;
+    return after == expected && change.after.members == change.before.members;
+  };
+  probe.check = [name, value, has_value](const ProbeOutcome& seen) {
+    if (seen.response.status != 200) return std::string();
+    // The oracles see what was committed in this step when it is over.
+    seen.world.queue().after(Duration::zero(), [&world = seen.world, asked = seen.committed_before,
+                                                name, value, has_value] {
+      if (world.raft_oracle().allows_recovery() ||
+          world.part<MembershipWatch>().any_since(asked, has_value))
+        return;
+      world.violations().report(
+          world.now(), "response breaks the HTTP API",
+          fmt::format("POST /settings succeeded, but no entry that was committed since the "
+                      "request (index {}) sets only {} to {}",
+                      asked.value, name, value));
+    });
+    return std::string();
+  };
+  return probe;
+}
+
+Probe statistics_probe(Rng& rng) {
+  const bool resets = rng.chance(1, 2);
+  const bool is_local = rng.chance(1, 2);
+  Probe probe = leader_probe(resets ? "DELETE" : "GET", "/top", "", 200);
+  if (is_local) probe.request.target += "&noleader";
+  probe.check = [resets, is_local](const ProbeOutcome& seen) {
+    if (seen.response.status != 200) return std::string();
+    JsonCheck page(seen.response.body);
+    if (is_local) page.expect("/node_id", seen.machine.name());
+    if (!is_local) page.expect("/leader", "true");
+    if (resets) page.expect("/tracked", "0");
+    if (resets) page.expect("/total/calls", "0");
+    if (page.at("/node_id") == seen.machine.name())
+      page.expect("/tracked", seen.machine.node().statistics().entries().size());
+    return page.problem();
+  };
+  return probe;
+}
+
 }  // namespace
 
-Probe draw_operator_probe(Rng& rng, World& world) {
-  switch (rng.below(6)) {
+Probe draw_operator_probe(Rng& rng) {
+  switch (rng.below(5)) {
     case 0: {
       Probe probe = leader_probe("DELETE", "/remove", R"({"id": "stranger", "force": false})", 200);
       probe.statuses.push_back(409);
@@ -48,14 +112,32 @@ Probe draw_operator_probe(Rng& rng, World& world) {
       return leader_probe("POST", "/leader", R"({"id": "stranger"})", 500);
     case 2:
       return leader_probe("POST", "/settings", R"({"cluster_version": 99})", 409);
-    case 3:
-      // The workloads rely on the setting, so it is set to what it is.
-      return leader_probe(
-          "POST", "/settings",
-          fmt::format(R"({{"foreign_keys": {}}})", world.swarm().node.database.foreign_keys), 200);
     default:
-      return snapshot_probe(rng);
+      return statistics_probe(rng);
   }
+}
+
+// Requests that overlap share one snapshot, so all of a run ask for the same trailing_logs.
+Probe draw_snapshot_probe(Rng& rng, const World& world) {
+  std::optional<std::uint64_t> trailing_logs;
+  if (rng.chance(1, 3)) trailing_logs = world.rng().derive("trailing logs").between(1, 20);
+  const std::string query = trailing_logs ? fmt::format("?trailing_logs={}", *trailing_logs) : "";
+  return {.request = http_request("POST", "/snapshot" + query),
+          .statuses = {200, 204, 500},
+          .check = [trailing_logs](const ProbeOutcome& seen) {
+            return check_snapshot(seen, trailing_logs);
+          }};
+}
+
+// The workloads rely on the settings, and follow only changes of the transaction mode.
+Probe draw_settings_probe(Rng& rng, const World& world) {
+  if (!world.swarm().switches_transaction_mode || rng.chance(1, 4))
+    return setting_probe("foreign_keys", &node::ClusterSettings::foreign_keys,
+                         world.swarm().node.database.foreign_keys);
+  Probe probe = setting_probe("concurrent_transactions",
+                              &node::ClusterSettings::concurrent_transactions, rng.chance(1, 2));
+  probe.statuses.push_back(409);  // The cluster version may be 1.
+  return probe;
 }
 
 Probe draw_backup_probe(Rng& rng) {
@@ -88,13 +170,16 @@ Probe draw_transfer_probe(Rng& rng, World& world) {
                              names_one ? fmt::format(R"({{"id": "{}"}})", successor) : "", 200);
   if (!waits) return probe;
   probe.request.target += "&wait";
-  const auto& leaders = world.raft_oracle().leaders();
-  const Term term = leaders.empty() ? Term{} : leaders.rbegin()->first;
-  probe.check = [term](const ProbeOutcome& seen) -> std::string {
-    // A node that led before the request, and still does in that term, has transferred nothing.
-    const raft::Core& core = seen.machine.node().core();
-    const bool leads_on = core.role() == raft::Role::leader && core.term() <= term;
-    return seen.response.status == 200 && leads_on ? "the node still leads in the same term" : "";
+  probe.check = [](const ProbeOutcome& seen) -> std::string {
+    // A node that has stayed in one term has served the request or sent it to that term's leader.
+    const Term term = seen.machine.node().core().term();
+    const auto& leaders = seen.world.raft_oracle().leaders();
+    if (seen.response.status != 200 || term != seen.term_before || !leaders.contains(term))
+      return "";
+    const Machine& leader = seen.world.machine(leaders.at(term));
+    const bool leads_on = leader.running() && leader.node().core().term() == term &&
+                          leader.node().core().role() == raft::Role::leader;
+    return leads_on ? leader.name() + " still leads in the same term" : "";
   };
   return probe;
 }

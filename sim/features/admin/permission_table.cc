@@ -22,7 +22,9 @@ constexpr auto kManualRows = std::to_array<ManualRow>({
     {"", "/readyz?noleader"},
     {"", "/v2/pipeline", "query"},
     {"", "/v3/pipeline", "query"},
+    {"", "/v3/cursor", "query"},
     {"", "/v1/", "query"},
+    {"POST", "/?", "query"},
     {"", "/dump", "backup", "", "backup"},
     {"", "/health"},
     {"", "/version"},
@@ -77,8 +79,13 @@ bool is_permitted(const api::Request& request, const SimUsers::Grants& grants) {
   const auto has = [&grants](std::string_view name) {
     return name.empty() || grants.contains(name);
   };
-  const bool may_join = has("join") || has("join-read-only") || has("join-read-replica");
-  return (has(row.needs) && has(row.also_needs)) || (row.prefix == "/status" && may_join);
+  return (has(row.needs) && has(row.also_needs)) ||
+         (row.prefix == "/status" && may_join(false, grants));
+}
+
+bool may_join(bool as_voter, const SimUsers::Grants& grants) {
+  return grants.contains("join") ||
+         (!as_voter && (grants.contains("join-read-only") || grants.contains("join-read-replica")));
 }
 
 std::string_view audit_kind_of(const api::Request& request) {

@@ -14,4 +14,6 @@ bool is_permitted(const api::Request& request, const SimUsers::Grants& grants);
 // The kind of the audit event of a permitted request, or "" if it has none.
 std::string_view audit_kind_of(const api::Request& request);
 
+bool may_join(bool as_voter, const SimUsers::Grants& grants);
+
 }  // namespace lockstep::sim

@@ -5,12 +5,14 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include <algorithm>
+#include "base/login.h"
 #include "base/rng.h"
 #include "sim/clients/requests.h"
 #include "sim/oracles/backup_oracle.h"
@@ -18,7 +20,13 @@
 
 namespace lockstep::sim {
 
-// A response, and what was true when its request was sent.
+// The node that gets a probe, and the login with which it is sent.
+struct ProbeSender {
+  std::size_t machine = 0;
+  std::optional<Login> login;
+};
+
+// A response, and what was true when its request arrived.
 struct ProbeOutcome {
   World& world;
   const Machine& machine;  // It is running.
@@ -27,7 +35,11 @@ struct ProbeOutcome {
   LogIndex committed_before;  // In the cluster.
   // The newest state that the node could read then; 0 if it has been opened again since.
   LogIndex readable_before;
-  bool knew_leader = false;  // At any moment since.
+  LogIndex snapshot_before;  // It is 0 in the same case.
+  Term term_before;
+  bool knew_leader = false;  // At any moment since the request was sent.
+  // The node may keep its log from this index on, because it sends or fetches a snapshot.
+  LogIndex log_held_from;
 
   // Also what the node has committed in this step.
   [[nodiscard]] LogIndex committed_now() const {
@@ -42,17 +54,26 @@ struct Probe {
   std::vector<unsigned> statuses = {200};
   // It is refused for its query string or its path, which come before the permission.
   bool is_misaddressed = false;
+  bool is_hrana = false;
   Rule rule = "response breaks the HTTP API";
   // Returns what is wrong with the response, or "". It is not called for 401 and 403.
   std::function<std::string(const ProbeOutcome&)> check = nullptr;
+  // May return a probe that the client then sends as the second argument says.
+  std::function<std::optional<Probe>(const api::Response&, const ProbeSender&)> follow_up = nullptr;
 };
+
+// A query at the level none, whose only value must be what `expected` returns.
+Probe single_value_probe(const std::string& query, std::function<std::string()> expected);
 
 // Each draws one probe.
 Probe draw_status_probe(Rng& rng, World& world);    // status_probes.cc
 Probe draw_protocol_probe(Rng& rng, World& world);  // protocol_probes.cc
 Probe draw_value_probe(Rng& rng);                   // value_probes.cc
 Probe draw_function_probe(Rng& rng);                // function_probes.cc
-Probe draw_operator_probe(Rng& rng, World& world);  // operator_probes.cc
+Probe draw_argument_probe(Rng& rng);                // argument_probes.cc
+Probe draw_operator_probe(Rng& rng);                // operator_probes.cc
+Probe draw_snapshot_probe(Rng& rng, const World& world);
+Probe draw_settings_probe(Rng& rng, const World& world);
 Probe draw_backup_probe(Rng& rng);
 Probe draw_transfer_probe(Rng& rng, World& world);
 

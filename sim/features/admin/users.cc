@@ -12,6 +12,7 @@
 #include "api/request/access.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "sim/machine/util/draws.h"
 
 namespace lockstep::sim {
 namespace {
@@ -56,13 +57,14 @@ class SimUsers::NodeUsers final : public api::Access, public api::Audit {
     users_ = std::move(*parsed);
   }
 
-  // As in the server, a hash is compared later, and the queue for that may be full.
+  // As in the server, a hash is compared later, and the queue for that may be full. It never is for
+  // the workloads, whose correct password the server would have cached.
   void ask(const api::Rule& rule, std::optional<Login> login, Done done) override {
     const auto verdict = [](bool allowed) { return allowed ? Verdict::allowed : Verdict::denied; };
     const api::Users::Judgement judgement = users_.judge(rule, login);
     if (judgement != api::Users::Judgement::depends)
       return done(verdict(judgement == api::Users::Judgement::allowed));
-    if (rng_.chance(1, 20)) return done(Verdict::busy);
+    if (login->user != application_login().user && rng_.chance(1, 20)) return done(Verdict::busy);
     const bool fits = users_.hash_for(login->user) == simulated_crypt(login->password);
     machine_.post([later = verdict(fits && users_.may(rule, login->user)),
                    done = std::move(done)]() mutable { done(later); });
@@ -89,9 +91,13 @@ class SimUsers::NodeUsers final : public api::Access, public api::Audit {
 };
 
 SimUsers::SimUsers(World& world)
-    : logins_{application_login(), joining_login(true), joining_login(false)} {
+    : world_(world),
+      joins_(world.rng().derive("joining logins")),
+      logins_{application_login(), joining_login(true), joining_login(false)} {
   Rng rng = world.rng().derive("users");
   if (rng.chance(1, 2)) everybody_ = draw_grants(rng, 15);
+  // A stream is then let in without its password, which is checked only for its writes.
+  if (rng.derive("public reads").chance(1, 5)) everybody_.emplace("query");
   if (rng.chance(1, 2)) allowed_origin_ = "https://app.example";
   const bool files_differ = rng.chance(1, 2);
   std::map<std::string, Grants> usual{
@@ -100,6 +106,11 @@ SimUsers::SimUsers(World& world)
       {logins_[2].user, {rng.chance(1, 2) ? "join-read-only" : "join-read-replica", "remove"}}};
   std::map<std::string, std::string> stored;
   for (const Login& login : logins_) stored[login.user] = login.password;
+  Rng forms = rng.derive("forms");
+  for (const Login& login : logins_)
+    if (forms.chance(1, 4)) stored[login.user] = simulated_crypt(login.password);
+  if (forms.chance(1, 2)) usual[logins_[0].user] = draw_grants(forms, 100);
+  world.on_faults.listen([this](bool are_on) { has_faults_ = are_on; });
   const std::size_t fixed = logins_.size();
   for (std::size_t i = 0; i < kDrawnUsers; ++i) {
     const Login& login = logins_.emplace_back(
@@ -128,8 +139,30 @@ SimUsers::~SimUsers() = default;
 
 void SimUsers::configure(std::size_t machine, node::NodeOptions& options) {
   if (replacement_ != nullptr) return;
-  options.join_as = [voter = options.voter] { return joining_login(voter); };
+  options.join_as = [this, machine, voter = options.voter] {
+    return draw_joining_login(world_.machine(machine), voter);
+  };
   options.judge_join = api::judge_of_joins(*nodes_[machine]);
+}
+
+// The server reads the login for each attempt, because SIGHUP reloads its file. A node that stops
+// uses it to leave the cluster.
+Login SimUsers::draw_joining_login(const Machine& machine, bool voter) {
+  if (!has_faults_ || machine.stopping() || joins_.chance(1, 3)) return joining_login(voter);
+  return draw_login(joins_).value_or(Login{});
+}
+
+std::optional<Login> SimUsers::draw_login(Rng& rng) const {
+  if (rng.chance(1, 8)) return std::nullopt;
+  Login login = logins_[rng.below(logins_.size())];
+  if (rng.chance(3, 4)) return login;
+  const std::string& right = login.password;
+  return one_of<Login>(rng, {{login.user, right + right},
+                             {login.user, right.substr(0, right.size() - 1)},
+                             {login.user, ""},
+                             {login.user, logins_.back().password},
+                             {"stranger", right},
+                             {"*", ""}});
 }
 
 void SimUsers::configure(std::size_t machine, api::HandlerOptions& options) {

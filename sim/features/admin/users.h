@@ -3,7 +3,8 @@
 // files, so that a client can work out the right decision from the manual alone.
 //
 // The workloads are the user `app`, who may do everything. The other users have drawn permissions,
-// which in half of the seeds differ between the nodes.
+// which in half of the seeds differ between the nodes. While the faults last, a node that asks to
+// join often shows a login that has nothing to do with the role that it asks for.
 #pragma once
 
 #include <cstddef>
@@ -50,10 +51,13 @@ class SimUsers {
   // Nodes that start from now on ask `access`, which outlives them, instead of the drawn users. Any
   // node may join.
   void replace_by(api::Access& access) { replacement_ = &access; }
+  [[nodiscard]] bool is_replaced() const { return replacement_ != nullptr; }
   static void sign(api::Request& request);
 
   // All users with their passwords, beginning with `app`.
   [[nodiscard]] const std::vector<Login>& logins() const { return logins_; }
+  // Any user's login, a wrong one, or none.
+  [[nodiscard]] std::optional<Login> draw_login(Rng& rng) const;
   // What the machine's file grants to a client that presents `login`.
   [[nodiscard]] Grants grants(std::size_t machine, const std::optional<Login>& login) const;
   // The value of -http-allow-origin, or "".
@@ -64,6 +68,11 @@ class SimUsers {
  private:
   class NodeUsers;
 
+  Login draw_joining_login(const Machine& machine, bool voter);
+
+  World& world_;
+  Rng joins_;
+  bool has_faults_ = true;
   std::vector<Login> logins_;
   Grants everybody_;
   std::vector<std::map<std::string, Grants>> grants_;  // By machine, then by user.

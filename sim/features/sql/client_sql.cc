@@ -121,7 +121,24 @@ hrana::Statement ClientSql::quoting_write() {
                             R"(UPDATE gen_values SET "t" = "word" WHERE id >= #)"});
 }
 
+// A function or a virtual table takes its arguments from the columns of another table.
+hrana::Statement ClientSql::correlated_query() {
+  if (has_full_text_ && rng_.chance(1, 2))
+    return draw(Role::read,
+                {"SELECT x.id, gen_text.rowid, highlight(gen_text, 0, '[', x.id) FROM ~ x, "
+                 "gen_text('w' || x.id) ORDER BY 1, 2"});
+  return draw(
+      Role::read,
+      {("SELECT x.id, j.key, j.value FROM ~ x, json_each(json_array(x.a, x.id + #)) j "
+        "WHERE x.id < # ORDER BY 1, 2"),
+       ("SELECT s.name, c.name, c.type FROM sqlite_schema s, pragma_table_info(s.name) c "
+        "WHERE s.type = 'table' AND s.name GLOB 'gen_[0e]*' ORDER BY 1, c.cid"),
+       ("SELECT x.id, instr(y.t, x.b), y.t LIKE '%' || x.a, length(trim(y.t, x.b)) FROM ~ x "
+        "JOIN gen_values y ON y.id = x.id - # ORDER BY 1")});
+}
+
 hrana::Statement ClientSql::correct_query() {
+  if (rng_.chance(1, 14)) return correlated_query();
   if (has_quoted_strings() && rng_.chance(1, 3)) return quoting_query();
   if (has_full_text_ && rng_.chance(1, 6))
     return draw(
@@ -135,7 +152,8 @@ hrana::Statement ClientSql::correct_query() {
         {"SELECT * FROM gen_values ORDER BY id",
          "select * from gen_values order by id desc limit #",
          "SELECT id, u, ? AS u FROM gen_values WHERE t IS NOT ? ORDER BY id",
-         "SELECT :a, typeof(@b), $c", "VALUES(?2, ?1)", "SELECT * FROM gen_view ORDER BY id",
+         "SELECT CAST(x'636166e920ff' AS TEXT) AS not_utf8, #", "SELECT :a, typeof(@b), $c",
+         "VALUES(?2, ?1)", "SELECT * FROM gen_view ORDER BY id",
          "SELECT * FROM gen_extra ORDER BY id", "SELECT * FROM gen_temp ORDER BY id",
          "-- A comment; with a semicolon.\nSELECT 'a' LIKE 'A', count(*) FROM ~",
          "SELECT id, abs(-9223372036854775807 - (id > #)) FROM ~ ORDER BY id",
@@ -155,6 +173,7 @@ hrana::Statement ClientSql::correct_write() {
   if (has_full_text_ && rng_.chance(1, 5))
     return draw(Role::write, {"REPLACE INTO gen_text(rowid, x) VALUES(#, 'w# w# w#')",
                               "INSERT INTO gen_text(rowid, x) VALUES(#, 'w# w#')",
+                              "UPDATE gen_extra SET a = (SELECT count(*) FROM gen_text('w' || id))",
                               "DELETE FROM gen_text WHERE gen_text MATCH 'w#'"});
   if (has_statistics_ && rng_.chance(1, 12))
     return draw(Role::write,
@@ -173,6 +192,9 @@ hrana::Statement ClientSql::correct_write() {
        "REPLACE INTO gen_extra(id, a) VALUES(#, ?)",
        "INSERT INTO gen_extra(id, a) VALUES(#, :a) ON CONFLICT DO UPDATE SET a = :b RETURNING *",
        "WITH v AS (SELECT id FROM gen_view) DELETE FROM gen_extra WHERE id - # IN v",
+       ("REPLACE INTO gen_extra(id, a) SELECT j.value, x.b FROM ~ x, "
+        "json_each(json_array(x.id % 3, #)) j ORDER BY x.id, j.key"),
+       "REPLACE INTO gen_extra(id, a) VALUES(#, #) RETURNING CAST(x'636166e920ff' AS TEXT) AS t",
        "UPDATE gen_view SET a = #"});
 }
 
@@ -267,9 +289,8 @@ StatementList ClientSql::temporary_objects() {
                      {"REPLACE INTO gen_extra(id, a) SELECT * FROM gen_temp ORDER BY id"})};
 }
 
-// The counts of changes include what a full-text table flushes, which depends on the savepoints.
 hrana::Statement ClientSql::counters() {
-  if (has_full_text_ || rng_.chance(1, 2)) return {.sql = "SELECT last_insert_rowid()"};
+  if (!has_exact_change_counts() || rng_.chance(1, 2)) return {.sql = "SELECT last_insert_rowid()"};
   return {.sql = "SELECT last_insert_rowid(), changes(), total_changes()"};
 }
 

@@ -37,6 +37,8 @@ class ClientSql {
   ClientSql(Rng rng, bool may_be_concurrent, Quoting quoting);
 
   [[nodiscard]] bool has_quoted_strings() const { return quoting_ != Quoting::none; }
+  // The counts of changes include what a full-text table flushes, which depends on the savepoints.
+  [[nodiscard]] bool has_exact_change_counts() const { return !has_full_text_; }
   // A PRAGMA that turns double-quoted strings off, or rarely on.
   hrana::Statement quoting_setting();
 
@@ -73,6 +75,7 @@ class ClientSql {
   sql::Cell value();
   hrana::Statement correct_query();
   hrana::Statement correct_write();
+  hrana::Statement correlated_query();
   hrana::Statement quoting_query();
   hrana::Statement quoting_write();
   hrana::Statement with_rare_mistake(hrana::Statement statement);

@@ -6,14 +6,17 @@
 #include <optional>
 #include <utility>
 #include "sim/clients/requests.h"
+#include "sim/features/sql/option_headers.h"
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::generated {
 
-void Connection::send(api::Request request, bool has_session_reads, Done done) {
+void Connection::send(api::Request request, bool has_session_reads, Done done,
+                      std::optional<hrana::Options> options) {
   const bool has_key =
       std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
   request_ = std::move(request);
+  options_ = options;
   has_session_reads_ = has_session_reads;
   done_ = std::move(done);
   delivery_ = {.oldest = committed()};
@@ -75,7 +78,8 @@ void Connection::attempt(unsigned attempts_left) {
             excluded("integrity checks of damaged files"))
           exchange = {};
         receive(std::move(exchange), attempts_left);
-      });
+      },
+      options_ ? option_header_check(world_, node_, *options_) : nullptr);
 }
 
 bool Connection::has_damaged_database() const {

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "sim/clients/hrana/options.h"
 #include "sim/features/transactions/client_position.h"
 #include "sim/world/world.h"
 
@@ -27,7 +28,9 @@ class Connection {
   Connection(World& world, Rng rng) : world_(world), rng_(rng) {}
 
   // Precondition: the previous request is done.
-  void send(api::Request request, bool has_session_reads, Done done);
+  // With the `options` of a Hrana request, the headers of each response are checked against them.
+  void send(api::Request request, bool has_session_reads, Done done,
+            std::optional<hrana::Options> options = {});
   // The next request goes to this node, or to another one than the last request did.
   void use_node(std::size_t node) { chosen_ = node; }
   void change_node() { avoided_ = node_; }
@@ -53,6 +56,7 @@ class Connection {
   std::optional<std::size_t> avoided_;
   // These belong to the request in progress.
   api::Request request_;
+  std::optional<hrana::Options> options_;
   bool has_session_reads_ = false;
   bool loses_response_ = false;  // That of the first attempt.
   Delivery delivery_;

@@ -107,11 +107,11 @@ bool DbRequest::has_write() const {
 api::Request encode_request(const DbRequest& request, Rng& rng) {
   api::Request encoded = without_options(request, rng);
   if (!request.key.empty()) encoded.headers.emplace_back("idempotency-key", request.key);
-  std::vector<std::string> options;
-  if (request.stored_values) options.emplace_back("stored-values");
-  if (request.own_commit) options.emplace_back("own-commit");
-  if (!options.empty())
-    encoded.headers.emplace_back("x-lockstep-options", fmt::to_string(fmt::join(options, ", ")));
+  // The other options must not change a response of these endpoints.
+  hrana::Options options = hrana::Options::draw(rng);
+  options.stored_values = request.stored_values;
+  options.own_commit = request.own_commit;
+  options.add_to(encoded);
   return encoded;
 }
 

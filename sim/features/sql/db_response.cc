@@ -34,6 +34,12 @@ struct ExpectedValue {
   [[nodiscard]] bool converts(std::string_view name) const {
     return !request.stored_values && type == name;
   }
+  [[nodiscard]] json::value invalid_text() const {
+    if (!request.stored_values) return json::string(hrana::kReplacedText);
+    std::string text;
+    append_base64(text, hrana::kInvalidText);
+    return json::object({{"text", text}});
+  }
   json::value operator()(wire::Null) const { return nullptr; }
   json::value operator()(double value) const { return value; }
   json::value operator()(std::int64_t value) const {
@@ -42,6 +48,7 @@ struct ExpectedValue {
     return value;
   }
   json::value operator()(const std::string& value) const {
+    if (value == hrana::kInvalidText) return invalid_text();
     if (!converts("datetime")) return json::string(value);
     return json::string(value.substr(0, 10) + "T" + value.substr(11) + "Z");
   }

@@ -1,11 +1,13 @@
 #include "sim/features/sql/plain_run.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <functional>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "sim/features/sql/client_sql.h"
 #include "sim/oracles/differential.h"
@@ -60,8 +62,46 @@ std::string compare_step(const UnitStep& step, const hrana::Outcome& seen,
   // SQLite has no message for a wrong number of arguments.
   if (expected.message.empty()) expected.message = seen.message;
   if (!step.wants_rows) expected.rows.clear();
+  const auto is_column = [&](const std::string& name) {
+    return expected.columns.contains(name + ' ');
+  };
+  if (seen.names && (step.statement.sql.starts_with("ALTER") ||
+                     (seen.names->empty() == expected.columns.empty() &&
+                      std::ranges::all_of(*seen.names, is_column))))
+    expected.columns = expected.rowid = "";
   if (seen.text() == expected.text()) return "";
   return fmt::format("{}: {}", step.statement.text(), difference(seen.text(), expected.text()));
+}
+
+// Compares the facts of the option c-api. The session has just run the step.
+std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const UnitStep& step,
+                          const hrana::Outcome& expected) {
+  const hrana::Outcome& seen = step.seen.value();
+  const auto differs = [&step](const char* what, const std::string& got, const std::string& right) {
+    if (got == right) return std::string();
+    return fmt::format("{}: {}: {}", step.statement.text(), what, difference(got, right));
+  };
+  // An error without a message is the server's, such as a wrong number of arguments.
+  // FTS5 passes on the extended code of an inner statement only if the connection has asked for
+  // such codes, which the server's has and this one has not.
+  const bool is_comparable =
+      !expected.message.empty() &&
+      !(expected.code == "SQLITE_CONSTRAINT" && step.statement.sql.contains("gen_text"));
+  if (!seen.extended_code.empty() && is_comparable &&
+      seen.extended_code != std::to_string(session.extended_code()))
+    return differs("extended_code", seen.extended_code, std::to_string(session.extended_code()));
+  if (!seen.origins.empty()) {
+    std::string origins;
+    for (const auto& each : session.origins(step.statement.sql))
+      origins += fmt::format("{}.{}.{};", each.database, each.table, each.column);
+    if (origins != seen.origins) return differs("origins", seen.origins, origins);
+  }
+  // The counters include the earlier units of the stream, which this session has not run.
+  if (seen.counters.empty() || unit.follows) return "";
+  std::vector counters = {session.last_rowid(), session.changes(), session.total_changes()};
+  counters.resize(seen.counters.size());
+  return differs("counters", fmt::to_string(fmt::join(seen.counters, ", ")),
+                 fmt::to_string(fmt::join(counters, ", ")));
 }
 
 }  // namespace
@@ -79,7 +119,9 @@ StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const
     if (step.seen && unit.follows && session.last_rowid() == 0) outcome.rowid = step.seen->rowid;
     if (run.has_failed && unit.has_succeeded)
       run.difference = "its sequence succeeded; expected " + outcome.text();
-    if (step.seen) run.difference = compare_step(step, *step.seen, std::move(outcome));
+    if (step.seen) run.difference = compare_step(step, *step.seen, outcome);
+    if (step.seen && run.difference.empty())
+      run.difference = compare_facts(session, unit, step, outcome);
     if (!run.difference.empty() || (run.has_failed && (!step.seen || session.is_autocommit())))
       break;
   }

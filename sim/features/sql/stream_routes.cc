@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "sim/clients/hrana/codec.h"
+#include "sim/clients/hrana/root_codec.h"
 #include "sim/clients/requests.h"
 #include "sim/oracles/errors.h"
 
@@ -20,9 +21,10 @@ RoutedCall::RoutedCall(hrana::Call call, Rng& rng) : call_(std::move(call)) {
     call_.endpoint = hrana::Call::Endpoint::cursor;
   } else if (fits_version_1 && rng.chance(1, 6)) {
     version_1_type_ = first == Type::batch ? "batch" : "execute";
+  } else if (hrana::fits_root(call_) && rng.chance(1, 6)) {
+    uses_root_ = true;
   } else {
     if (rng.chance(1, 3)) call_.endpoint = hrana::Call::Endpoint::v2;
-    call_.asks_for_facts = rng.chance(1, 4);
     if (call_.closes() && rng.chance(1, 6)) store_sql();
   }
 }
@@ -45,6 +47,7 @@ void RoutedCall::store_sql() {
 }
 
 api::Request RoutedCall::encode() const {
+  if (uses_root_) return hrana::encode_root_call(call_);
   api::Request request = hrana::encode_call(call_);
   if (version_1_type_.empty()) return request;
   const std::string member = version_1_type_ == "batch" ? "batch" : "stmt";
@@ -56,6 +59,7 @@ api::Request RoutedCall::encode() const {
 }
 
 Result<hrana::Reply> RoutedCall::decode(const api::Response& response) const {
+  if (uses_root_) return hrana::decode_root_reply(call_, response);
   if (!version_1_type_.empty()) return decode_version_1(response);
   Result<hrana::Reply> reply = hrana::decode_reply(call_, response);
   if (reply && reply->status == 200)
@@ -77,7 +81,8 @@ Result<hrana::Reply> RoutedCall::decode_version_1(const api::Response& response)
   const JsonCheck body(response.body);
   const hrana::Outcome error{.status = hrana::Outcome::Status::error,
                              .code = body.at("/code"),
-                             .message = body.at("/message")};
+                             .message = body.at("/message"),
+                             .extended_code = call_.options.c_api ? body.at("/extended_code") : ""};
   if (find_hrana_error(error.code) != nullptr && response.status != 200)
     return hrana::Reply{.status = response.status, .error = error};
   if (version_1_type_ == "execute" && response.status == 400 && error.code.starts_with("SQLITE_"))

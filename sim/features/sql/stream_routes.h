@@ -1,5 +1,6 @@
 // RoutedCall sends a Hrana call in one of the ways that mean the same: as a pipeline of version 2
-// or 3, with stored SQL, as a cursor, or through version 1. The reply has the shape of the call.
+// or 3, with stored SQL, as a cursor, through version 1, or to POST /. The reply has the shape of
+// the call.
 #pragma once
 
 #include <cstddef>
@@ -27,6 +28,7 @@ class RoutedCall {
   hrana::Call call_;
   std::size_t stored_ = 0;      // The number of store_sql operations at the start of `call_`.
   std::string version_1_type_;  // "execute" or "batch" if the call uses version 1.
+  bool uses_root_ = false;
 };
 
 }  // namespace lockstep::sim::generated

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <span>
 #include <utility>
 
@@ -111,7 +112,9 @@ void StreamSender::run_statement(hrana::Statement statement) {
 
 void StreamSender::describe(hrana::Statement statement) {
   statement.role = Role::read;
-  open([this, statement = std::move(statement)] { send_autocommit({statement}, Kind::describe); });
+  // A stream with TEMP objects describes on the writer.
+  open([this, statement = std::move(statement)] { send_autocommit({statement}, Kind::describe); },
+       rng_.chance(1, 4));
 }
 
 void StreamSender::run_statements() {
@@ -131,6 +134,7 @@ Unit& StreamSender::new_unit() {
   Unit& unit = client_.new_unit();
   unit.setup = setup_;
   unit.has_session_reads = has_session_reads_;
+  unit.commits_alone = options_.own_commit;
   return unit;
 }
 
@@ -142,6 +146,7 @@ std::string StreamSender::draw_key(const Unit& unit) {
 
 void StreamSender::call(hrana::Call call, Then then) {
   call.baton = std::exchange(baton_, "");
+  call.options = options_;
   RoutedCall routed(call, rng_);
   api::Request request = routed.encode();
   client_.connection.send(
@@ -157,26 +162,43 @@ void StreamSender::call(hrana::Call call, Then then) {
         if (const std::string skipped = hrana::wrongly_skipped_step(sent, *reply); !skipped.empty())
           return client_.report("transaction outcome contradicts response", skipped);
         baton_ = reply->baton;
+        attach_counters(sent, *reply);
         then(delivery, std::move(*reply));
-      });
+      },
+      options_);
 }
 
-void StreamSender::open(const std::function<void()>& then) {
+// The counters of get_autocommit go to the statement that has run last before it.
+void StreamSender::attach_counters(const hrana::Call& call, hrana::Reply& reply) const {
+  for (std::size_t i = 0; i < reply.results.size(); ++i) {
+    if (call.operations[i].kind != Kind::get_autocommit) continue;
+    std::vector<std::string>& counters = reply.results[i].front().counters;
+    if (!client_.sql.has_exact_change_counts() && !counters.empty()) counters.resize(1);
+    if (i == 0) continue;
+    auto steps = std::views::reverse(reply.results[i - 1]);
+    const auto last = std::ranges::find_if(
+        steps, [](const Outcome& each) { return each.status != Outcome::Status::skipped; });
+    if (last != steps.end()) last->counters = counters;
+  }
+}
+
+void StreamSender::open(const std::function<void()>& then, bool needs_temp) {
   baton_.clear();
   setup_.clear();
   queries_.clear();
   has_session_reads_ = rng_.chance(1, 2);
+  options_ = hrana::Options::draw(rng_);
   // A client cannot know when stream_foreign_keys is turned on, so it then sets its own value.
   if (client_.world.swarm().stream_foreign_keys || rng_.chance(1, 8))
     setup_.push_back({Role::setting, fmt::format("PRAGMA foreign_keys = {}", rng_.chance(2, 3))});
   if (client_.sql.has_quoted_strings())
     for (std::uint64_t left = rng_.below(4); left > 0; --left)
       setup_.push_back(client_.sql.quoting_setting());
-  if (rng_.chance(1, 8)) {
+  if (!needs_temp && rng_.chance(1, 8)) {
     const StatementList setting = client_.sql.setting();
     setup_.push_back(setting.front());
     queries_.push_back(setting.back());
-  } else if (rng_.chance(1, 20)) {
+  } else if (needs_temp || rng_.chance(1, 20)) {
     setup_.push_back(client_.sql.temporary_objects().front());
     queries_.push_back({.sql = "SELECT * FROM gen_temp"});
   }
@@ -217,6 +239,19 @@ void StreamSender::close() {
        [this](const Delivery&, const auto&) { client_.on_done(); });
 }
 
+// The baton after a unit must carry the counters that the unit has left, also if it comes with a
+// stored response.
+void StreamSender::close_after(Unit& unit) {
+  if (baton_.empty() || !options_.c_api || unit.claim != Claim::committed) return close();
+  call({.operations = {{.kind = Kind::get_autocommit}, {.kind = Kind::close}}},
+       [this, &unit](const Delivery&, const std::optional<hrana::Reply>& reply) {
+         std::optional<Outcome>& seen = unit.steps.back().seen;
+         if (reply && reply->status == 200 && seen && seen->counters.empty())
+           seen->counters = reply->results.front().front().counters;
+         client_.on_done();
+       });
+}
+
 void StreamSender::send_autocommit(StatementList statements, Kind kind) {
   const std::size_t first = client_.units.size();
   hrana::Call request;
@@ -235,14 +270,17 @@ void StreamSender::send_autocommit(StatementList statements, Kind kind) {
     request.operations.back().sql += statement.sql + ";\n";
     request.operations.back().steps.push_back(std::move(step));
   }
+  if (kind != Kind::sequence && (options_.writer || options_.c_api) && rng_.chance(1, 3))
+    request.operations.push_back({.kind = Kind::get_autocommit});
   // A batch that leaves its stream open can be a cursor.
-  if (kind != Kind::batch || rng_.chance(1, 2)) request.operations.push_back({.kind = Kind::close});
+  const bool may_stay_open = kind == Kind::batch || options_.resume || options_.c_api;
+  if (!may_stay_open || rng_.chance(1, 2)) request.operations.push_back({.kind = Kind::close});
   request.key = draw_key(client_.units[first]);
   call(request, [this, first, operation = request.operations.front(), count = statements.size()](
                     const Delivery& delivery, const std::optional<hrana::Reply>& reply) {
     for (std::size_t i = 0; reply && i < count; ++i)
       record_statement(client_.units[first + i], i, operation, delivery, *reply);
-    close();
+    count == 1 ? close_after(client_.units[first]) : close();
   });
 }
 
@@ -269,6 +307,7 @@ void StreamSender::record_statement(Unit& unit, std::size_t position, const hran
 void StreamSender::run_transaction() {
   open([this] {
     Unit& unit = new_unit();
+    unit.commits_alone = true;
     const bool sets_quoting = client_.sql.has_quoted_strings() &&
                               client_.world.upgrades().starts_at(wire::kQuotingVersion);
     const StatementList statements = draw_transaction(client_.sql, rng_, sets_quoting, queries_);
@@ -340,7 +379,7 @@ void StreamSender::continue_transaction(Unit& unit) {
     const bool may_go_on = record_steps(unit, first, delivery, reply->results.front());
     if (may_go_on && !unsent_.empty() && !baton_.empty() && state.is_ok() && !state.is_autocommit)
       return continue_transaction(unit);
-    close();
+    close_after(unit);
   };
   call(std::move(request), record);
 }

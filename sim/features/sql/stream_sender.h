@@ -32,9 +32,11 @@ class StreamSender {
   Unit& new_unit();
   std::string draw_key(const Unit& unit);
   void call(hrana::Call call, Then then);
-  void open(const std::function<void()>& then);
+  void open(const std::function<void()>& then, bool needs_temp = false);
   void note_quoting(const std::vector<hrana::Outcome>& outcomes);
   void close();
+  void close_after(Unit& unit);
+  void attach_counters(const hrana::Call& call, hrana::Reply& reply) const;
 
   void send_autocommit(StatementList statements, hrana::Operation::Kind kind);
   void record_statement(Unit& unit, std::size_t position, const hrana::Operation& first,
@@ -50,6 +52,7 @@ class StreamSender {
   Rng rng_;
   // These belong to the program in progress.
   bool has_session_reads_ = false;
+  hrana::Options options_;
   std::string baton_;
   StatementList setup_;
   StatementList queries_;                // They show the effect of `setup_`.

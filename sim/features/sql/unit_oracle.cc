@@ -111,7 +111,12 @@ class UnitOracle {
         command.kind == wire::CommandKind::execute || command.kind == wire::CommandKind::request;
     const std::vector<std::size_t> numbers = units_in(has_sql ? write.command : "");
     if (write.is_of_stream) {
-      for (const std::size_t number : numbers) replay_stream(units_.at(number), write);
+      for (const std::size_t number : numbers) {
+        const Unit& unit = units_.at(number);
+        expect(kClaimRule, unit, !unit.commits_alone || writes_in_entry == 1,
+               at_index("it shared its commit, although it is a transaction or has own-commit"));
+        replay_stream(unit, write);
+      }
       return true;
     }
     const sql::Counters counters = std::exchange(counters_, kUnknownCounters);

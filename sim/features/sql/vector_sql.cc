@@ -1,6 +1,7 @@
 #include "sim/features/sql/vector_sql.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <utility>
 
@@ -100,21 +101,43 @@ std::string VectorTable::distance_to(Point at, const std::string& query) const {
   return fmt::format("vector_distance_{}(v, {})", is_l2_ ? "l2" : "cos", query);
 }
 
+// In a third of the searches, the arguments are the columns of another table. Each of its rows
+// differs from the one before it in one argument at most.
 VectorTable::Search VectorTable::search() {
-  const Point at = point();
-  const std::string query = vector_at(at, size_);
-  const int k = one_of(rng_, {0, 1, 3, 3, 10, 1'000});
+  const auto draw_k = [this] { return one_of(rng_, {0, 1, 3, 3, 10, 1'000}); };
+  Point at = point();
+  std::string query = vector_at(at, size_);
+  int k = draw_k();
   const std::string rows =
       fmt::format("{} WHERE ({})", name_, condition_.empty() ? "1" : condition_);
-  std::string found =
-      fmt::format("json_group_array(s.id) FROM vector_top_k('{}_idx', {}, {}) s", name_, query, k);
+  std::vector<std::string> arguments;
+  std::vector<std::string> nearest;
+  for (std::uint64_t left = rng_.chance(1, 3) ? rng_.between(2, 3) : 1; left > 0; --left) {
+    arguments.push_back(fmt::format("('{}_idx', {}, {})", name_, query, k));
+    nearest.push_back(
+        fmt::format("SELECT id FROM (SELECT id FROM {} AND NOT is_wrong AND v IS NOT NULL ORDER BY "
+                    "{} NULLS LAST, id LIMIT {})",
+                    rows, distance_to(at, query), k));
+    if (rng_.chance(1, 2)) {
+      k = draw_k();
+    } else {
+      at = point();
+      query = vector_at(at, size_);
+    }
+  }
+  const bool has_columns = arguments.size() > 1;
+  std::string found = "json_group_array(s.id) FROM ";
+  found += has_columns
+               ? fmt::format("(VALUES {}) q, vector_top_k(q.column1, q.column2, q.column3) s",
+                             fmt::join(arguments, ", "))
+               : fmt::format("vector_top_k{} s", arguments.front());
   if (rng_.chance(1, 2))
-    found += fmt::format(" JOIN {} t ON t.id = s.{}", name_, rng_.chance(1, 2) ? "id" : "rowid");
+    found += fmt::format(" {}JOIN {} t ON t.id = s.{}", has_columns ? "CROSS " : "", name_,
+                         rng_.chance(1, 2) ? "id" : "rowid");
   return {.wrong_rows =
               fmt::format("SELECT json_group_array(id ORDER BY id) FROM {} AND is_wrong", rows),
-          .expected = fmt::format("SELECT json_group_array(id) FROM (SELECT id FROM {} AND NOT "
-                                  "is_wrong AND v IS NOT NULL ORDER BY {} NULLS LAST, id LIMIT {})",
-                                  rows, distance_to(at, query), k),
+          .expected = fmt::format("SELECT json_group_array(id) FROM ({})",
+                                  fmt::join(nearest, " UNION ALL ")),
           .read = "SELECT " + found,
           .write = fmt::format("REPLACE INTO vec_found SELECT 1, {} RETURNING ids", found)};
 }

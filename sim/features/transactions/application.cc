@@ -64,6 +64,13 @@ Argument* tag_argument_of(Call& call) {
   return found == statement.arguments.end() ? nullptr : &*found;
 }
 
+// The transcripts expect no baton with a stored response. The generated programs draw that option.
+Options draw_driver_options(Rng rng) {
+  Options options = Options::draw(rng);
+  options.resume = false;
+  return options;
+}
+
 }  // namespace
 
 Shared::Shared(World& of)
@@ -112,7 +119,7 @@ std::optional<Reply> Shared::record(Transcript& stream, const Exchange& exchange
 Application::Application(Shared& shared, Rng rng)
     : shared_(shared),
       rng_(rng),
-      asks_for_facts_(rng.derive("facts").chance(1, 3)),
+      options_(draw_driver_options(rng.derive("options"))),
       has_session_reads_(shared.world.rng().derive("session reads").chance(1, 3) &&
                          rng.derive("session reads").chance(2, 3)),
       profile_(draw_profile(rng_)),
@@ -280,7 +287,7 @@ void Application::make_mistake() {
   if (stream_ == nullptr) stream_ = &shared_.new_stream();
   Call call = flaw == Flaw::taken_key ? draw_call_with_taken_key()
                                       : driver_.single(shared_.generator.plain_write());
-  call.flaw = flaw == Flaw::invalid_body && asks_for_facts_ ? Flaw::other_cluster : flaw;
+  call.flaw = flaw == Flaw::invalid_body && options_.identity ? Flaw::other_cluster : flaw;
   if (flaw == Flaw::old_baton) call.baton = used_baton_;
   if (flaw == Flaw::unknown_baton)
     call.baton = often(50) ? "not a baton" : baton_.substr(0, baton_.size() - 1);
@@ -342,7 +349,7 @@ void Application::drop_stream() {
 
 void Application::send(Call call, Then then) {
   if (call.flaw != Flaw::old_baton && call.flaw != Flaw::unknown_baton) call.baton = baton_;
-  call.asks_for_facts = asks_for_facts_;
+  call.options = options_;
   call.excess = shared_.limits.excess_of(call, stored_);
   api::Request request = encode_call(call);
   if (call.flaw == Flaw::invalid_body) damage_body(request, rng_.next());

@@ -85,7 +85,7 @@ class Application {
 
   Shared& shared_;
   Rng rng_;
-  const bool asks_for_facts_;
+  const Options options_;
   const bool has_session_reads_;
   const Profile profile_;
   Driver driver_{profile_, shared_.generator, rng_};

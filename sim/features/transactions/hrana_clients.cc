@@ -135,7 +135,7 @@ class HranaClients::Run {
   // The streams of vanished clients may fill the leader's limit until they expire.
   std::optional<hrana::Reply> read(const hrana::Drafts& queries) {
     using hrana::Operation;
-    hrana::Call call{.asks_for_facts = rng_.chance(1, 2)};
+    hrana::Call call{.options = hrana::Options::draw(rng_)};
     for (const hrana::Draft& draft : queries)
       call.operations.push_back({.steps = {{.statement = {.sql = draft.sql}}}});
     call.operations.push_back({.kind = Operation::Kind::close});

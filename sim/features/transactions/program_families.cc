@@ -13,6 +13,26 @@ constexpr std::string_view kAudit = "INSERT INTO pr_history(was, op) VALUES(0, :
 constexpr std::string_view kOwnItems = "SELECT op FROM pr_items WHERE parent = :key ORDER BY id";
 constexpr std::string_view kTakeStock =
     "UPDATE pr_stocks SET value = value - 1, op = :op WHERE id = :row";
+constexpr std::string_view kNewest = "SELECT balance FROM pr_ledger ORDER BY id DESC LIMIT 1";
+constexpr std::string_view kEntry = "INSERT INTO pr_ledger(balance, op) VALUES(:val + 1, :op)";
+constexpr std::string_view kReprice = "UPDATE pr_prices SET value = 1, op = :op WHERE id = :row";
+constexpr std::string_view kEdit = "UPDATE pr_pages SET value = 1, op = :op WHERE id = :row";
+constexpr std::string_view kBlind = "UPDATE pr_stocks SET value = 9, op = :op WHERE id = :row";
+constexpr std::string_view kEnqueue =
+    "INSERT INTO pr_jobs(queue, worker, op) VALUES(:topic, 0, :op)";
+constexpr std::string_view kPost = "INSERT INTO pr_posts(topic, op) VALUES(:topic, :op)";
+constexpr std::string_view kStock = "SELECT value FROM pr_stocks WHERE id = :row";
+constexpr std::string_view kFirstJob =
+    "SELECT op FROM pr_jobs WHERE queue = :topic AND worker = 0 ORDER BY id LIMIT 1";
+constexpr std::string_view kClaimJob =
+    "UPDATE pr_jobs SET worker = :op WHERE id = (SELECT min(id) FROM pr_jobs "
+    "WHERE queue = :topic AND worker = 0) RETURNING op";
+constexpr std::string_view kThread = "SELECT op FROM pr_posts WHERE topic = :topic ORDER BY id";
+constexpr std::string_view kLastPost =
+    "SELECT op FROM pr_posts WHERE topic = :topic ORDER BY id DESC LIMIT 1";
+constexpr std::string_view kLastOrder = "SELECT op FROM pr_orders ORDER BY id DESC LIMIT 1";
+constexpr std::string_view kOrderTotal = "UPDATE pr_orders SET total = :val WHERE id = :key";
+constexpr std::string_view kSale = "INSERT INTO pr_sales(op, value) VALUES(:op, :row)";
 
 Program program_of(std::initializer_list<std::string_view> statements) {
   Program program;
@@ -21,8 +41,6 @@ Program program_of(std::initializer_list<std::string_view> statements) {
 }
 
 ProgramFamily ledgers() {
-  constexpr std::string_view kNewest = "SELECT balance FROM pr_ledger ORDER BY id DESC LIMIT 1";
-  constexpr std::string_view kEntry = "INSERT INTO pr_ledger(balance, op) VALUES(:val + 1, :op)";
   return {program_of({"INSERT INTO pr_ledger(balance, op) VALUES(1 + coalesce((SELECT balance FROM "
                       "pr_ledger ORDER BY id DESC LIMIT 1), 0), :op)"}),
           program_of({kNewest, kEntry}), program_of({kEntry}), program_of({kEntry, kNewest})};
@@ -32,7 +50,7 @@ ProgramFamily ledgers() {
 ProgramFamily newest_orders() {
   return {
       program_of({kOrder, "INSERT INTO pr_items(parent, op) SELECT max(id), :op FROM pr_orders"}),
-      program_of({kOrder, "SELECT op FROM pr_orders ORDER BY id DESC LIMIT 1"}),
+      program_of({kOrder, kLastOrder}),
       program_of({kOrder,
                   "UPDATE pr_orders SET total = total + 1 WHERE id = (SELECT max(id) FROM "
                   "pr_orders)"}),
@@ -43,13 +61,11 @@ ProgramFamily newest_orders() {
 
 // The client sees neither the old value nor the key that the trigger stores.
 ProgramFamily history_triggers() {
-  constexpr std::string_view kReprice = "UPDATE pr_prices SET value = 1, op = :op WHERE id = :row";
   return {program_of({kReprice}), program_of({kReprice, kNote}), program_of({kTakeStock, kAudit})};
 }
 
 // A trigger or a default stores the time, and no statement generates a key.
 ProgramFamily stored_times() {
-  constexpr std::string_view kEdit = "UPDATE pr_pages SET value = 1, op = :op WHERE id = :row";
   return {program_of({kEdit}), program_of({kEdit, kNote}),
           program_of({kTakeStock, "INSERT INTO pr_edits(was, op) VALUES(0, :op)"})};
 }
@@ -57,7 +73,6 @@ ProgramFamily stored_times() {
 // Each kind of change precedes each way to draw a key or a time. Only the old values show that a
 // blind write was overtaken.
 ProgramFamily final_changes() {
-  constexpr std::string_view kBlind = "UPDATE pr_stocks SET value = 9, op = :op WHERE id = :row";
   constexpr std::string_view kTime = "INSERT INTO pr_edits(was, op) VALUES(0, :op)";
   ProgramFamily family;
   for (const std::string_view change : {kTakeStock, kBlind, kBlind})
@@ -67,31 +82,20 @@ ProgramFamily final_changes() {
 }
 
 ProgramFamily job_queues() {
-  constexpr std::string_view kEnqueue =
-      "INSERT INTO pr_jobs(queue, worker, op) VALUES(:topic, 0, :op)";
-  const Program asks_if_first = program_of(
-      {kEnqueue, "SELECT op FROM pr_jobs WHERE queue = :topic AND worker = 0 ORDER BY id LIMIT 1"});
-  return {asks_if_first, asks_if_first, program_of({kEnqueue}),
-          program_of({"UPDATE pr_jobs SET worker = :op WHERE id = (SELECT min(id) FROM pr_jobs "
-                      "WHERE queue = :topic AND worker = 0) RETURNING op",
-                      kNote})};
+  const Program asks_if_first = program_of({kEnqueue, kFirstJob});
+  return {asks_if_first, asks_if_first, program_of({kEnqueue}), program_of({kClaimJob, kNote})};
 }
 
 // An index finds the rows of a topic in the order of their keys.
 ProgramFamily shared_lookups() {
-  constexpr std::string_view kPost = "INSERT INTO pr_posts(topic, op) VALUES(:topic, :op)";
-  return {
-      program_of({kPost, "SELECT op FROM pr_posts WHERE topic = :topic ORDER BY id"}),
-      program_of(
-          {kPost, "SELECT op FROM pr_posts WHERE topic = :topic ORDER BY id DESC LIMIT 1", kNote}),
-      program_of({kPost})};
+  return {program_of({kPost, kThread}), program_of({kPost, kLastPost, kNote}), program_of({kPost})};
 }
 
 ProgramFamily orders_with_items() {
   ProgramFamily family = {
       program_of({kOrder, kItem, kItem, kAudit, kOwnItems}),
-      program_of({kOrder, kItem, "SELECT count(*) FROM pr_items WHERE parent = :key",
-                  "UPDATE pr_orders SET total = :val WHERE id = :key"})};
+      program_of(
+          {kOrder, kItem, "SELECT count(*) FROM pr_items WHERE parent = :key", kOrderTotal})};
   for (Program& program : family) program.is_independent = true;
   family.push_back(program_of({kTakeStock, kOrder, kItem, kAudit, kOwnItems}));
   family.push_back(program_of({kTakeStock, kOrder}));
@@ -130,7 +134,6 @@ ProgramFamily cascades() {
 }
 
 std::vector<ProgramFamily> all_families() {
-  constexpr std::string_view kStock = "SELECT value FROM pr_stocks WHERE id = :row";
   return {ledgers(),
           newest_orders(),
           history_triggers(),
@@ -141,9 +144,8 @@ std::vector<ProgramFamily> all_families() {
           orders_with_items(),
           optimistic_locking(),
           readers_beside({program_of({kTakeStock})}, {kStock}),
-          readers_beside(
-              {program_of({"INSERT INTO pr_sales(op, value) VALUES(:op, :row)"})},
-              {"SELECT value FROM pr_totals WHERE id = :row", "SELECT value FROM pr_revenue"}),
+          readers_beside({program_of({kSale})}, {"SELECT value FROM pr_totals WHERE id = :row",
+                                                 "SELECT value FROM pr_revenue"}),
           cascades(),
           readers_beside({program_of({"INSERT INTO pr_cart(op, value) VALUES(:op, 1)"}),
                           program_of({"DELETE FROM pr_cart", kNote})},
@@ -151,7 +153,60 @@ std::vector<ProgramFamily> all_families() {
           readers_beside({program_of({kNote})}, {kStock})};
 }
 
+// The statements from which the programs of one drawn family are made.
+struct Subject {
+  std::string_view opening;  // The first statement of each program. It provides :key.
+  std::vector<std::string_view> writes;
+  std::vector<std::string_view> reads;
+};
+
+Subject draw_subject(Rng& rng) {
+  switch (rng.below(6)) {
+    case 0:
+      return {kEnqueue,
+              {kEnqueue, kEnqueue, kClaimJob},
+              {kFirstJob, "SELECT op FROM pr_jobs WHERE queue = :topic ORDER BY id"}};
+    case 1:
+      return {kOrder,
+              {kOrder, kItem, kOrderTotal},
+              {kOwnItems, kLastOrder, "SELECT op FROM pr_orders WHERE id >= :key ORDER BY id"}};
+    case 2:
+      return {kEntry, {kEntry, kAudit}, {kNewest, "SELECT count(*) FROM pr_ledger"}};
+    case 3:
+      return {kTakeStock,
+              {kTakeStock, kBlind, kReprice, kEdit, kSale},
+              {kStock, "SELECT value FROM pr_revenue",
+               "SELECT op FROM pr_history ORDER BY id DESC LIMIT 2"}};
+    default:
+      return {kPost,
+              {kPost, kPost, kPost, kNote},
+              {kThread, kThread, kLastPost, "SELECT count(*) FROM pr_posts WHERE topic = :topic"}};
+  }
+}
+
+Program draw_long_program(Rng& rng, const Subject& subject) {
+  Program program = program_of({subject.opening});
+  const auto add = [&](const std::vector<std::string_view>& choices) {
+    program.steps.push_back({.sql = choices[rng.below(choices.size())]});
+  };
+  for (std::uint64_t left = rng.between(1, 3); left > 0; --left) {
+    if (rng.chance(1, 5)) add(subject.reads);
+    add(subject.writes);
+  }
+  add(subject.reads);
+  if (rng.chance(1, 3)) program.steps.push_back({.sql = kNote});
+  return program;
+}
+
 }  // namespace
+
+ProgramFamily draw_program_family(Rng& rng) {
+  const Subject subject = draw_subject(rng);
+  ProgramFamily family(2, program_of({subject.opening}));
+  family.push_back(draw_long_program(rng, subject));
+  family.push_back(draw_long_program(rng, subject));
+  return family;
+}
 
 const std::vector<ProgramFamily>& program_families() {
   static const std::vector<ProgramFamily> kFamilies = all_families();

@@ -126,11 +126,16 @@ class ProgramWorkload::Run {
            kEarlyCommits + kLaterCommits * (world_.now() - began_) / (shared_.until - began_);
   }
 
+  const hrana::ProgramFamily& choose_family() {
+    if (rng_.chance(1, 4)) return drawn_families_.emplace_back(hrana::draw_program_family(rng_));
+    const auto& families = hrana::program_families();
+    return families[rng_.below(families.size())];
+  }
+
   // Conflicts make a row or a text hot, and its transactions then no longer overlap. So each burst
   // has another row, and half of the bursts have texts of their own.
   void start_burst() {
-    const auto& families = hrana::program_families();
-    const hrana::ProgramFamily& family = families[rng_.below(families.size())];
+    const hrana::ProgramFamily& family = choose_family();
     ++bursts_;
     const hrana::ProgramInputs inputs{
         .row = bursts_ % hrana::kProgramRows + 1, .topic = bursts_, .is_inline = rng_.chance(1, 2)};
@@ -170,6 +175,7 @@ class ProgramWorkload::Run {
   Rng rng_;
   hrana::Shared shared_;
   const TimePoint began_;
+  std::deque<hrana::ProgramFamily> drawn_families_;  // The history points into them.
   hrana::ProgramHistory history_;
   std::deque<hrana::ProgramClient> clients_;
   std::int64_t bursts_ = 0;

@@ -5,6 +5,7 @@
 
 #include "sim/machine/disk/admission.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/world/life/operator_changes.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -62,11 +63,12 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
   trace_.emit(EventKind::admin, "change_member", *led_by,
               {{"member", target.name()}, {"to", member ? role : "removed"}});
   machines_[*led_by]->as_step(
-      [this, at = *led_by, name = target.name(), member, promotes](node::Node& node) {
+      [this, at = *led_by, number, name = target.name(), member, promotes](node::Node& node) {
         // A paused leader may have demoted the voter since, which makes this an unchecked
         // promotion.
         const raft::Member* const current = node.core().membership().find(NodeId{name});
         if (member && member->voter && !promotes && current != nullptr && !current->voter) return;
+        if (member) part<OperatorChanges>().on_request.emit(at, number, member->voter);
         node.change_membership(NodeId{name}, member, [this, at, name](Status status) {
           trace_.add("member changed", status.has_value());
           if (status) trace_.count(Sign::member_changed);

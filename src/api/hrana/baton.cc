@@ -6,6 +6,7 @@
 
 #include "api/text/lenient_base64.h"
 #include "base/base64.h"
+#include "base/bugs.h"
 #include "base/codec.h"
 #include "base/hash.h"
 #include "sql/sandbox/pragma_policy.h"
@@ -67,6 +68,7 @@ std::string_view mark_of(const Baton& baton) {
 
 std::string fields_of(const Baton& baton, std::string_view user) {
   constexpr std::size_t kUsualBatonBytes = 96;
+  if (!baton.owner && LOCKSTEP_BUG(portable_baton_fits_any_user)) user = {};
   Encoder out;
   out.reserve(kUsualBatonBytes);
   out.u8(kBatonFormat);

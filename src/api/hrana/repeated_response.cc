@@ -8,6 +8,7 @@
 #include "api/hrana/response_body.h"
 #include "api/hrana/results.h"
 #include "api/request/client_options.h"
+#include "base/bugs.h"
 #include "sql/idempotency/stored_outcomes.h"
 
 namespace lockstep::api::hrana {
@@ -34,10 +35,11 @@ ResponseBody render_chain(const Pipeline& pipeline, const ClientOptions& options
   const bool is_batch = first.kind == Operation::Kind::batch;
   if (is_batch) body.begin_batch();
   for (std::size_t i = 0; i < first.steps.size(); ++i) {
-    ResultFormat format{.wants_rows = first.steps[i].wants_rows,
-                        .updates_or_deletes = first.steps[i].updates_or_deletes(),
-                        .has_exact_text = options.bytes,
-                        .is_plain = pipeline.endpoint == Endpoint::root};
+    ResultFormat format{
+        .wants_rows = first.steps[i].wants_rows,
+        .updates_or_deletes = first.steps[i].updates_or_deletes(),
+        .has_exact_text = options.bytes && !LOCKSTEP_BUG(stored_response_lacks_bytes),
+        .is_plain = pipeline.endpoint == Endpoint::root};
     if (pipeline.endpoint == Endpoint::cursor) format.cursor_step = i;
     std::optional<Rendered> result = render_stored(stored, i, format, options);
     is_batch ? body.add_step(std::move(result)) : body.add(first.kind, std::move(result).value());

@@ -4,6 +4,7 @@
 #include "api/request/replies.h"
 #include "api/text/lenient_base64.h"
 #include "base/base64.h"
+#include "base/bugs.h"
 #include "base/check.h"
 
 namespace lockstep::api {
@@ -57,7 +58,8 @@ std::string authorization_of(const Login& login) {
 decltype(node::NodeOptions::judge_join) judge_of_joins(Access& access) {
   return [&access](const Login& login, bool voter, node::NodeOptions::MayJoin done) {
     Rule rule{.all = Permission::join};
-    if (!voter) rule.or_any = {Permission::join_read_only, Permission::join_read_replica};
+    if (!voter || LOCKSTEP_BUG(replica_login_joins_as_voter))
+      rule.or_any = {Permission::join_read_only, Permission::join_read_replica};
     access.ask(rule, login.user.empty() ? std::nullopt : std::optional(login),
                [done = std::move(done)](Access::Verdict verdict) mutable {
                  // Who is not answered asks again.

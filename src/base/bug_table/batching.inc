@@ -8,6 +8,7 @@
  "a statement that rolls back takes the earlier writes of its batch with it"},
 {"failed_write_stays_shared",
  "a write that violates a constraint in a shared transaction keeps the rows before the error"},
+{"forwarded_step_shares_commit", "the leader ignores own-commit for a stream on another node"},
 {"batched_key_not_stored", "a statement in a batch commits without its idempotency key"},
 {"batched_receipt_omitted",
  "a statement in a batch has no receipt, so it runs again when its reply is lost"},

@@ -67,6 +67,8 @@
 {"statistics_show_quoted_values", "the statement statistics show a string in double quotes"},
 {"statistics_unbounded", "the statement statistics never evict an entry"},
 {"search_swallows_interrupt", "a vector search that is interrupted returns the rows found so far"},
+{"search_reused_for_other_count", "a vector search in a join reuses the rows of another k"},
+{"pattern_kept_with_text", "REGEXP keeps its first pattern if the text is a constant"},
 {"search_ignores_where", "a vector search ignores the WHERE clause of a partial index"},
 {"vector_check_skips_streams", "a stream's transaction ignores the setting check_vectors"},
 {"refused_vector_kept", "a statement that is refused for a wrong vector keeps its rows"},

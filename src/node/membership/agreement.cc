@@ -102,8 +102,9 @@ Result<ClusterSettings> Agreement::changed_by(const SettingsChange& change) cons
     settings.last_backup = *change.last_backup;
   }
   settings.foreign_keys = change.foreign_keys.value_or(settings.foreign_keys);
-  settings.concurrent_transactions =
-      change.concurrent_transactions.value_or(settings.concurrent_transactions);
+  if (!settings.concurrent_transactions || !LOCKSTEP_BUG(setting_stays_on))
+    settings.concurrent_transactions =
+        change.concurrent_transactions.value_or(settings.concurrent_transactions);
   settings.stream_foreign_keys = change.stream_foreign_keys.value_or(settings.stream_foreign_keys);
   settings.check_vectors = change.check_vectors.value_or(settings.check_vectors);
   return settings;

@@ -197,7 +197,8 @@ void MembershipDesk::decide(const wire::JoinAsk& ask, bool may_join) {
   const bool anew = ask.fresh || former || known == nullptr;
   // A member that moves, or gets back the vote that it was let in for, had leave before.
   const bool rises = !anew && ask.member.voter && !known->voter && !known->set_aside;
-  if ((anew || rises) && !may_join) return reply_to_join(ask, Answer::refused, unauthorized(ask));
+  if ((anew || (rises && !LOCKSTEP_BUG(promotion_needs_no_login))) && !may_join)
+    return reply_to_join(ask, Answer::refused, unauthorized(ask));
   joining_[id] = {.life = anew ? ask.id : 0, .needed = {}};
   take_in(ask, known, anew, majority_since);
 }

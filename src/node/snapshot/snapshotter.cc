@@ -244,7 +244,8 @@ void Snapshotter::snapshot(std::optional<std::uint64_t> keep, Done done) {
   if (halted_) return;
   if (!done && !keep && database_.status().applied <= durable_) return count(false);
   if (keep) keep_asked_ = keep;
-  asked_.push_back(std::move(done));
+  (busy_ && LOCKSTEP_BUG(snapshot_joins_running_job) ? running_ : asked_)
+      .push_back(std::move(done));
   poke();
 }
 
@@ -256,7 +257,9 @@ void Snapshotter::hold_log(std::optional<LogIndex> at) {
 void Snapshotter::compact(const std::optional<env::Disk::Space>& space) {
   LogIndex limit = LOCKSTEP_BUG(compact_above_durable) ? applied_ : durable_;
   if (hold_) limit = std::min(limit, *hold_);
-  const std::optional<std::uint64_t> asked = std::exchange(keep_asked_, std::nullopt);
+  const std::optional<std::uint64_t> asked = keep_asked_;
+  // A request that has come during this job needs its number for the next one.
+  if (asked_.empty() || LOCKSTEP_BUG(trailing_logs_used_early)) keep_asked_.reset();
   const std::uint64_t keep = std::min(limit.value, asked.value_or(options_.keep_entries));
   LogIndex base{limit.value - keep};
   if (!asked) {

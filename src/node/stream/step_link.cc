@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/instruments.h"
 #include "base/outcome_texts.h"
 #include "node/stream/step_codec.h"
@@ -23,7 +24,8 @@ constexpr char kStepReasonHeader[] = "reason";
 // The options travel in headers, because an earlier release ignores those that it does not know.
 void put_options(const StepOptions& options, wire::Forward& request) {
   if (options.own_commit) request.headers.emplace_back(kOwnCommitHeader, "");
-  if (options.origins) request.headers.emplace_back(kOriginsHeader, "");
+  if (options.origins && !LOCKSTEP_BUG(forwarded_describe_lacks_origins))
+    request.headers.emplace_back(kOriginsHeader, "");
 }
 
 StepOptions options_in(const wire::Forward& request) {

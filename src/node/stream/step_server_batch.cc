@@ -75,7 +75,7 @@ bool StepServer::can_batch(const Step& step, const Terms& terms) const {
 
 void StepServer::join_batch(Step&& step, Terms&& terms, StepFn&& done) {
   // Any step that does not join a batch has an entry of its own anyway.
-  if (terms.options.own_commit) {
+  if (terms.options.own_commit && !(terms.attempt && LOCKSTEP_BUG(forwarded_step_shares_commit))) {
     std::string command(step.commands.front().view());
     wire::request_own_commit(command);
     step.commands.front() = Blob(std::move(command));

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/bugs.h"
 #include "sql/functions/definitions.h"
 #include "sql/functions/python_pattern.h"
 #include "sql/functions/text_scanner.h"
@@ -188,9 +189,10 @@ Status search_text(Call& call, const CompiledPattern& compiled) {
 }
 
 Status regexp_search(Call& call) {
-  CompiledPattern* compiled = call.kept<CompiledPattern>(0);
+  const int argument = LOCKSTEP_BUG(pattern_kept_with_text) ? 1 : 0;
+  CompiledPattern* compiled = call.kept<CompiledPattern>(argument);
   if (compiled == nullptr) {
-    compiled = call.keep<CompiledPattern>(0);
+    compiled = call.keep<CompiledPattern>(argument);
     if (compiled == nullptr) return {};
   }
   if (!compiled->match) TRY(compile_pattern(call, *compiled));

@@ -19,8 +19,8 @@ void OvertakenTables::add(std::uint32_t root, std::int64_t rowid, bool is_overta
 
 int OvertakenTables::is_overtaker(void* table, long long rowid) {
   const std::vector<std::int64_t>& own = static_cast<const Table*>(table)->own;
-  const bool overtakes =
-      rowid > own.front() && !std::ranges::binary_search(own, std::int64_t{rowid});
+  const std::int64_t first = LOCKSTEP_BUG(overtaker_between_own_keys) ? own.back() : own.front();
+  const bool overtakes = rowid > first && !std::ranges::binary_search(own, std::int64_t{rowid});
   return overtakes && !LOCKSTEP_BUG(overtaken_lookup_unchecked) ? 1 : 0;
 }
 

@@ -11,6 +11,7 @@
 #include <optional>
 #include <span>
 
+#include "base/bugs.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/vectors/nearest.h"
 #include "sql/vectors/search.h"
@@ -117,7 +118,11 @@ Searched<void> start_search(TopKCursor& cursor, std::span<sqlite3_value*> argume
     return search_failed(SQLITE_INTERRUPT);
   cursor.rank = 0;
   // The right side of a LEFT JOIN starts again for each row of the left side.
-  if (cursor.found && std::ranges::equal(arguments, cursor.arguments, is_same_argument)) return {};
+  const std::size_t compared = LOCKSTEP_BUG(search_reused_for_other_count) ? 2 : arguments.size();
+  if (cursor.found &&
+      std::ranges::equal(arguments.first(compared), std::span(cursor.arguments).first(compared),
+                         is_same_argument))
+    return {};
   TRY_ASSIGN(const std::uint64_t k, count_of(arguments[2]));
   for (std::size_t i = 0; i < arguments.size(); ++i) {
     cursor.arguments[i].reset(sqlite3_value_dup(arguments[i]));
