@@ -31,7 +31,7 @@ endforeach()
 configure_file(report/page/page_text.cc.in page_text.cc @ONLY)
 target_sources(lockstep_sim PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/page_text.cc)
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVATE lockstep_sqlite3)
+target_link_libraries(lockstep_sim PUBLIC lockstep_check lockstep_api_sim PRIVATE lockstep_stream_sim lockstep_sqlite3)
 
 # Tests of the user's own SQL and application. serve/ has the sockets. It parses HTTP, reads the files of its flags and
 # posts to the webhook with the server's own code.

@@ -9,6 +9,7 @@ Feature admin_feature();
 Feature archive_feature();
 Feature backup_feature();
 Feature changes_feature();
+Feature client_feature();
 Feature keys_feature();
 Feature lifecycle_feature();
 Feature loads_feature();

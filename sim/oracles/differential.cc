@@ -129,7 +129,10 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
   static_assert(excluded("the code that applies pages"));
   TRY(database_->apply({&entry, 1}));
   Unknown unknown = Unknown::nothing;
+  // A transaction that only stores its key has no write.
+  if (has_keys_on_streams_ && writes.empty()) keys_.note_unseen_key();
   for (const ExecutedWrite& write : writes) {
+    if (has_keys_on_streams_ && write.is_of_stream) keys_.note_unseen_key();
     TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
     const auto is_generated = [](const wire::Statement& each) {
       return each.sql.contains(kGeneratedPrefix);

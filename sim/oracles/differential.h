@@ -40,6 +40,9 @@ class Differential {
     writes_ = &writes;
   }
 
+  // Each commit of a stream may then have stored an idempotency key.
+  void expect_keys_on_streams() { has_keys_on_streams_ = true; }
+
   // The next entry, from index 1 on, with the requests that it commits. A failure is the
   // replica's, and final.
   Status apply(const raft::Entry& entry, std::span<const ExecutedWrite> writes);
@@ -72,6 +75,7 @@ class Differential {
   EntryAt log_;
   const WriteOracle* writes_ = nullptr;
   bool has_few_steps_;
+  bool has_keys_on_streams_ = false;
   SimDisk disk_{Rng(1)};
   std::unique_ptr<sql::Database> database_;
   std::optional<PlainSqlite> plain_;

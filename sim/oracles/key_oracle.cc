@@ -56,8 +56,8 @@ bool KeyOracle::has_expired(const Stored& stored, const sql::CommandResult& resu
   const bool is_known = result.first_done != LogIndex{} || result.key_taken;
   const std::int64_t newer = possible_ - stored.possible;
   const std::int64_t age_ms = latest_.unix_ms - stored.stamp.unix_ms;
-  const bool is_owed =
-      newer < retention_.count_min || (newer < retention_.count_max && age_ms <= retention_.age_ms);
+  const bool is_young = age_ms <= retention_.age_ms && last_unseen_ <= stored.possible;
+  const bool is_owed = newer < retention_.count_min || (newer < retention_.count_max && is_young);
   const bool is_overdue = certain_ - stored.certain >= retention_.count_max;
   constexpr Rule kRule{"idempotency key kept for the wrong time"};
   violations_.judged(kRule);

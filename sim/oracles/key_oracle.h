@@ -24,6 +24,8 @@ class KeyOracle {
   bool executes(const wire::Command& command, const sql::CommandResult& result);
   // A request has failed for lack of disk space, and may or may not have stored its key.
   void skip(const wire::Command& command);
+  // A stream may have stored a key, at a time that the leader has not reported.
+  void note_unseen_key() { last_unseen_ = ++possible_; }
 
  private:
   struct Stored {
@@ -41,6 +43,7 @@ class KeyOracle {
   // The keys that were certainly, and possibly, stored so far, and the latest time of one.
   std::int64_t certain_ = 0;
   std::int64_t possible_ = 0;
+  std::int64_t last_unseen_ = 0;
   WallTime latest_;
 };
 

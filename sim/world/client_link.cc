@@ -39,7 +39,7 @@ void ClientLink::send(std::size_t machine, api::Request request, Duration timeou
   if (on_send) on_send(request);
   const std::uint64_t id = ++last_id_;
   trace_.add_bytes(request.target, machine, request.body);
-  request.demand = std::make_shared<sql::Demand>();
+  if (!request.demand) request.demand = std::make_shared<sql::Demand>();
   const auto timer = queue_.after(timeout, [this, id, machine, demand = request.demand] {
     if (trace_.enabled()) trace_.emit(EventKind::http, "timeout", machine, {{"id", id}});
     finish(id, {});

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <vector>
 
 #include "sim/clients/requests.h"
 #include "sim/features/sql/program_sender.h"
@@ -15,6 +16,8 @@ namespace {
 constexpr std::uint64_t kSenders = 4;
 // By then most rows are deleted, or fail every statement in the same way.
 constexpr std::size_t kUnitsPerSchema = 60;
+// A run with runners has this many more units, so that the senders keep most of theirs.
+constexpr std::size_t kUnitsOfRunners = 90;
 constexpr Duration kFinalReadBound = seconds(90);
 
 // ALTER TABLE on a column rewrites the double-quoted strings of the whole schema, and the oracle
@@ -45,6 +48,10 @@ class Workload {
     until_ = until;
     create_schema();
   }
+
+  void add(Runner& runner) { runners_.push_back(&runner); }
+  ClientSql& sql() { return sql_; }
+  Units& units() { return units_; }
 
   void change_schema(std::size_t node) {
     ProgramSender& sender = idle_sender_at(node);
@@ -94,7 +101,10 @@ class Workload {
                       .level = "linearizable",
                       .stored_values = true};
     request.texts.insert(request.texts.begin(), ClientSql::integrity_check());
-    const auto are_idle = [this] { return std::ranges::all_of(senders_, &ProgramSender::is_idle); };
+    const auto are_idle = [this] {
+      return std::ranges::all_of(senders_, &ProgramSender::is_idle) &&
+             std::ranges::all_of(runners_, &Runner::is_idle);
+    };
     const TimePoint end = world_.now() + kFinalReadBound;
     while (world_.now() < end && world_.run_until(are_idle, kFinalReadBound)) {
       senders_.front().send(request);
@@ -106,7 +116,8 @@ class Workload {
   }
 
   [[nodiscard]] bool is_over() const {
-    return world_.now() >= until_ || units_.size() >= units_max_;
+    return world_.now() >= until_ ||
+           units_.size() >= units_max_ + (runners_.empty() ? 0 : kUnitsOfRunners);
   }
 
   void replace_schema(ProgramSender& sender) {
@@ -138,6 +149,8 @@ class Workload {
       else
         replace_schema(sender);
     }
+    for (Runner* const runner : runners_)
+      if (runner->is_idle()) runner->run_programs(rng_.between(1, 4), until_);
     if (world_.swarm().switches_transaction_mode && rng_.chance(1, 4))
       switch_transaction_mode_soon(world_, rng_);
     world_.queue().after(draw_between(rng_, milliseconds(20), pause_max_), [this] { run_burst(); });
@@ -151,10 +164,24 @@ class Workload {
   ClientSql sql_;
   Units units_;
   std::deque<ProgramSender> senders_;
+  std::vector<Runner*> runners_;
   std::size_t schema_due_ = 0;  // The number of units at which the schema is replaced.
 };
 
 }  // namespace
+
+ClientSql& shared_sql(World& world) {
+  return world.part<Workload>().sql();
+}
+
+Units& shared_units(World& world) {
+  return world.part<Workload>().units();
+}
+
+void add_runner(World& world, Runner& runner) {
+  world.part<Workload>().add(runner);
+}
+
 }  // namespace generated
 
 void start_generated_programs(World& world, TimePoint until) {

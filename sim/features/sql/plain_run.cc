@@ -69,6 +69,11 @@ std::string compare_step(const UnitStep& step, const hrana::Outcome& seen,
                      (seen.names->empty() == expected.columns.empty() &&
                       std::ranges::all_of(*seen.names, is_column))))
     expected.columns = expected.rowid = "";
+  const auto is_column = [&](const std::string& name) { return expected.columns.contains(name + ' '); };
+  if (seen.names && (step.statement.sql.starts_with("ALTER") ||
+                     (seen.names->empty() == expected.columns.empty() &&
+                      std::ranges::all_of(*seen.names, is_column))))
+    expected.columns = expected.rowid = "";
   if (seen.text() == expected.text()) return "";
   return fmt::format("{}: {}", step.statement.text(), difference(seen.text(), expected.text()));
 }
@@ -104,6 +109,35 @@ std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const 
                  fmt::to_string(fmt::join(counters, ", ")));
 }
 
+// Compares the facts of the option c-api. The session has just run the step.
+std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const UnitStep& step,
+                          const hrana::Outcome& expected) {
+  const hrana::Outcome& seen = step.seen.value();
+  const auto differs = [&step](const char* what, const std::string& got, const std::string& right) {
+    if (got == right) return std::string();
+    return fmt::format("{}: {}: {}", step.statement.text(), what, difference(got, right));
+  };
+  if (step.leaves_transaction_open == session.is_autocommit())
+    return differs("in a transaction", session.is_autocommit() ? "yes" : "no",
+                   session.is_autocommit() ? "no" : "yes");
+  // An error without a message is the server's, such as a wrong number of arguments.
+  if (!seen.extended_code.empty() && !expected.message.empty() &&
+      seen.extended_code != std::to_string(session.extended_code()))
+    return differs("extended_code", seen.extended_code, std::to_string(session.extended_code()));
+  if (!seen.origins.empty()) {
+    std::string origins;
+    for (const auto& each : session.origins(step.statement.sql))
+      origins += fmt::format("{}.{}.{};", each.database, each.table, each.column);
+    if (origins != seen.origins) return differs("origins", seen.origins, origins);
+  }
+  // The counters include the earlier units of the stream, which this session has not run.
+  if (seen.counters.empty() || unit.follows) return "";
+  std::vector counters = {session.last_rowid(), session.changes(), session.total_changes()};
+  counters.resize(seen.counters.size());
+  return differs("counters", fmt::to_string(fmt::join(seen.counters, ", ")),
+                 fmt::to_string(fmt::join(counters, ", ")));
+}
+
 }  // namespace
 
 StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const Unit& unit,
@@ -111,12 +145,14 @@ StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const
   hrana::PlainSession session(unit.foreign_keys);
   session.load(file, staging);
   for (const hrana::Statement& each : unit.setup) session.run(each);
+  if (unit.counters) session.set_counters(*unit.counters);
   StreamRun run;
   for (const UnitStep& step : std::span(unit.steps).first(count)) {
     hrana::Outcome outcome = run_step(session, step, observed);
     run.has_failed = outcome.has_failed();
     // The last rowid may be that of an earlier unit of the stream.
     if (step.seen && unit.follows && session.last_rowid() == 0) outcome.rowid = step.seen->rowid;
+    if (unit.counters) outcome.rowid.clear();
     if (run.has_failed && unit.has_succeeded)
       run.difference = "its sequence succeeded; expected " + outcome.text();
     if (step.seen) run.difference = compare_step(step, *step.seen, outcome);

@@ -64,7 +64,16 @@ void judge_foreign_keys(World& world, LogIndex index, std::span<const ExecutedWr
   }
 }
 
+struct StreamKeys {
+  explicit StreamKeys(World& /*world*/) {}
+  bool are_expected = false;
+};
+
 }  // namespace
+
+void expect_keys_on_streams(World& world) {
+  world.part<StreamKeys>().are_expected = true;
+}
 
 void judge_replay(World& world, const Record& record) {
   sql::DatabaseOptions options = world.swarm().node.database;
@@ -77,6 +86,7 @@ void judge_replay(World& world, const Record& record) {
   Differential database(world.violations(), world.now(), options);
   database.locate_with(committed_entries(world.raft_oracle(), world.wire_oracle()),
                        world.write_oracle());
+  if (world.part<StreamKeys>().are_expected) database.expect_keys_on_streams();
   ReplayedReads reads(world.violations(), world.now(), record.reads);
   const auto& committed = world.raft_oracle().committed();
   for (std::size_t i = 0; i < committed.size(); ++i) {

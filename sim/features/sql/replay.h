@@ -8,6 +8,9 @@
 
 namespace lockstep::sim {
 
+// A workload calls this if its streams send idempotency keys, which the leader does not report.
+void expect_keys_on_streams(World& world);
+
 // Reports to world.violations(). Precondition: the cluster has converged.
 void judge_replay(World& world, const Record& record);
 

@@ -27,6 +27,7 @@ struct UnitStep {
   LogIndex newest = {};  // What it has seen is not from a later commit.
   bool wants_rows = true;
   bool is_described = false;  // The client has only asked for its description.
+  std::optional<bool> leaves_transaction_open = {};  // As the real client has reported it.
 };
 
 struct Unit {
@@ -45,6 +46,8 @@ struct Unit {
   // failure and has sent further steps.
   std::vector<hrana::Statement> setup = {};  // The stream's earlier PRAGMAs and TEMP objects.
   std::vector<UnitStep> steps = {};
+  // The real client has reported these before the unit. Its caller sees no rowid of a statement.
+  std::optional<sql::Counters> counters = {};
   bool follows = false;         // The unit before it is of the same request.
   bool needs_previous = false;  // It may run only if that unit has succeeded.
   bool has_succeeded = false;   // A sequence reports no more than this.

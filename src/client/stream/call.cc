@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/outcome_texts.h"
+#include "base/bugs.h"
 #include "client/waiter.h"
 
 namespace lockstep::client {
@@ -195,9 +196,11 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
   const std::string key = cluster_.make_key(cluster_id);
   bool may_have_run = false;
   while (true) {
-    Reply reply = attempt(request, key);
+    Reply reply = attempt(
+        request, LOCKSTEP_BUG(client_retry_has_new_key) ? cluster_.make_key(cluster_id) : key);
     // A new cluster may have lost the commit together with its key.
-    if (may_have_run && (reply.reason == kKeyExpired || reply.code == kClusterReplaced))
+    if (may_have_run && (reply.reason == kKeyExpired || reply.code == kClusterReplaced) &&
+        !LOCKSTEP_BUG(client_expired_key_ends_doubt))
       return unknown(reply);
     // The caller then tries a newer key.
     if (reply.reason == kKeyExpired) return {"STREAM_EXPIRED", reply.message};
@@ -209,6 +212,7 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
     } else if (reply.has_run || !reply.is_unsettled()) {
       // Only one attempt can run on the stream of a transaction.
       if (!may_have_run || (in_transaction && reply.has_run && !reply.is_transient())) return reply;
+      if (LOCKSTEP_BUG(client_trusts_last_error)) return reply;
       // The server does not store every error with the key, so an earlier attempt may still commit.
       const Reply used = use_up(key);
       if (used.code.empty()) return reply;
@@ -216,8 +220,9 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
           (!used.is_transient() && used.code != "IDEMPOTENCY_KEY_REUSED"))
         return unknown(reply);
     }
-    if (!wait()) {
-      if (!may_have_run) return reply;
+    if (!wait() || (may_have_run && LOCKSTEP_BUG(client_gives_up_early))) {
+      if (!may_have_run || (is_cancelled() && LOCKSTEP_BUG(client_cancels_without_fence)))
+        return reply;
       return is_cancelled() ? settle(request, key, reply) : unknown(reply);
     }
     if (reply.has_run) node.reset();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
 #include "client/stream/value.h"
@@ -215,7 +216,7 @@ std::string Cluster::make_key(const std::string& cluster_id) const {
   std::string key = hex_of(bits[0]) + hex_of(bits[1]);
   const SharedLock lock(platform_);
   const auto found = indexes_.find(cluster_id.empty() ? identity_.id() : cluster_id);
-  if (found == indexes_.end()) return key;
+  if (found == indexes_.end() || LOCKSTEP_BUG(client_key_undated)) return key;
   return "lockstep-after." + std::to_string(found->second) + '.' + key;
 }
 

@@ -1,5 +1,7 @@
 #include "client/stream/counter_state.h"
 
+#include "base/bugs.h"
+
 namespace lockstep::client {
 namespace {
 
@@ -45,7 +47,8 @@ void CounterState::note(std::span<const Statement* const> sent, const Reply& rep
 
 std::string CounterState::lost_in(const Statement& statement) const {
   for (std::size_t i = 0; i < lost_.size(); ++i)
-    if (lost_[i] && statement.counters[i]) return std::string(kCounterNames[i]);
+    if (lost_[i] && statement.counters[i] && !LOCKSTEP_BUG(client_runs_lost_counter))
+      return std::string(kCounterNames[i]);
   return {};
 }
 

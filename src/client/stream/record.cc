@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/bugs.h"
 #include "base/hash.h"
 #include "base/text/sql_tokens.h"
 
@@ -37,7 +38,7 @@ std::uint64_t Record::digest_of(const Reply& reply, std::size_t skipped, std::in
       hash.add(column.name);
       hash.add(column.declared_type);
     }
-    hash.add(result.rows.digest());
+    if (!LOCKSTEP_BUG(client_record_omits_rows)) hash.add(result.rows.digest());
     hash.add(static_cast<std::uint64_t>(result.changes));
     add_rowid(result.last_insert_rowid.value_or(0));
   }

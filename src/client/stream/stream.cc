@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/duration.h"
 
 namespace lockstep::client {
@@ -80,7 +81,8 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
     done += size - batch.rest.size();
     if (outcome && ends_objects) has_objects_ = has_lost_objects_ = false;
     // SQLite ignores foreign_keys inside a transaction.
-    if (outcome && first.is_setting() && !(is_open_ && first.pragma == "foreign_keys"))
+    const bool is_ignored = is_open_ && first.pragma == "foreign_keys";
+    if (outcome && first.is_setting() && (!is_ignored || LOCKSTEP_BUG(client_keeps_ignored_pragma)))
       set_pragma(pragmas_, first);
   }
   if (outcome && state() == State::idle && has_dropped_all_objects(options)) has_objects_ = false;
@@ -178,7 +180,9 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
   if (outcome.kind != Outcome::Kind::error) {
     rollback();
     // A RELEASE may have been that of an inner savepoint, so only COMMIT is known to be the end.
-    if (was_in_transaction && first != Kind::commit) failure_ = outcome;
+    if (was_in_transaction && first != Kind::commit &&
+        !LOCKSTEP_BUG(client_lost_transaction_continues))
+      failure_ = outcome;
   }
   report_lost_objects(outcome);
   return outcome;

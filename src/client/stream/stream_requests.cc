@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/duration.h"
 #include "client/stream/stream.h"
 
@@ -103,6 +104,7 @@ void Stream::note_reply(const Sent& sent, const Reply& reply, const Call& call) 
   const bool was_open = is_open_;
   const std::size_t pragma_count = unsent_pragmas_.size();
   const Counters before = counters_.values();
+  if (LOCKSTEP_BUG(client_pragmas_dropped_unsent)) unsent_pragmas_.clear();
   if (reply.has_run && reply.baton) {
     note_stream(sent, reply, call);
     if (reply.results.size() >= pragma_count) unsent_pragmas_.clear();
@@ -143,7 +145,7 @@ std::string Stream::repeat(Call& call) {
   std::optional<std::string> obstacle;
   while (!obstacle) {
     replace();
-    counters_.note_new_stream(record_->counters);
+    counters_.note_new_stream(LOCKSTEP_BUG(client_repeat_counts_twice) ? seen : record_->counters);
     obstacle = call.wait() ? send_record(call)
                            : "No node could repeat it within " + to_string(call.timeout());
   }
@@ -167,7 +169,7 @@ std::optional<std::string> Stream::send_record(Call& call) {
         return "The client cannot repeat it, because it calls " + name + "()";
     const bool is_first = &entry == record_->entries().data();
     Sent sent;
-    if (is_first) append_each(sent, record_->pragmas);
+    if (is_first && !LOCKSTEP_BUG(client_repeat_omits_pragmas)) append_each(sent, record_->pragmas);
     const std::size_t skipped = sent.size();
     append_each(sent, entry.statements);
     const Reply reply = call.send(Pipeline(baton_, sent));
@@ -179,7 +181,8 @@ std::optional<std::string> Stream::send_record(Call& call) {
       end_on_server(false);
       return std::nullopt;
     }
-    if (Record::digest_of(reply, skipped, counters_.values().last_insert_rowid) != entry.digest)
+    if (Record::digest_of(reply, skipped, counters_.values().last_insert_rowid) != entry.digest &&
+        !LOCKSTEP_BUG(client_repeat_not_compared))
       return "When the client repeated it, its results differed" +
              (reply.code.empty() ? "" : ": " + reply.message);
     counters_.note(sent, reply, true);
@@ -226,8 +229,9 @@ void Stream::replace() {
   owner_.reset();
   cluster_id_.clear();
   is_open_ = false;
-  unsent_pragmas_ = pragmas_;
-  has_lost_objects_ |= std::exchange(has_objects_, false);
+  if (!LOCKSTEP_BUG(client_pragmas_lost)) unsent_pragmas_ = pragmas_;
+  has_lost_objects_ |=
+      std::exchange(has_objects_, false) && !LOCKSTEP_BUG(client_hides_lost_objects);
   counters_.note_new_stream(counters_.values());
 }
 

@@ -50,6 +50,7 @@ class PlainSession {
   void roll_back();
   [[nodiscard]] std::int64_t last_rowid() const;
   void set_last_rowid(std::int64_t rowid);
+  void set_counters(const sql::Counters& counters) { sqlite_.set_counters(counters); }
   // From now on, appends the old and new values of each row change to `trace`, also if it is later
   // undone. The rowids of new rows of kEventTable are left out. `trace` outlives the session.
   void trace_changes(std::string& trace);

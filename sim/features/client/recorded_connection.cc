@@ -1,0 +1,255 @@
+#include "sim/features/client/recorded_connection.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "sim/features/client/conversions.h"
+
+namespace lockstep::sim::real_client {
+namespace {
+
+using generated::StatementList;
+using generated::Unit;
+using generated::UnitStep;
+using hrana::Role;
+using StreamState = client::Stream::State;
+
+bool is_pragma_setting(const hrana::Statement& statement) {
+  return statement.role == Role::setting &&
+         (statement.sql.starts_with("PRAGMA") || statement.sql.starts_with("pragma"));
+}
+
+bool changes_objects(const hrana::Statement& statement) {
+  return statement.role == Role::setting && !is_pragma_setting(statement);
+}
+
+bool has_written(const Unit& unit) {
+  return std::ranges::any_of(unit.steps, [](const UnitStep& step) {
+    return step.statement.role == Role::write && step.seen && step.seen->is_ok();
+  });
+}
+
+}  // namespace
+
+void RecordedConnection::reconnect() {
+  caller_.reconnect();
+  settings_.clear();
+  object_.reset();
+  is_unused_ = true;
+}
+
+void RecordedConnection::reset() {
+  caller_.reset();
+  object_.reset();
+}
+
+LogIndex RecordedConnection::committed() const {
+  return LogIndex{world_.raft_oracle().committed().size()};
+}
+
+void RecordedConnection::set_later(const hrana::Statement& setting) {
+  caller_.stream().set_later(client_statement(setting));
+  settings_.push_back(setting);
+}
+
+void RecordedConnection::set(const StatementList& settings) {
+  const Told told = caller_.run(settings);
+  note_settings(settings, told, false);
+  if (told.is_ok() && changes_objects(settings.back())) object_ = settings.back();
+}
+
+void RecordedConnection::drop_object() {
+  const bool is_view = object_.value().sql.contains("VIEW");
+  const hrana::Statement drop{Role::setting,
+                              is_view ? "DROP VIEW gen_temp" : "DROP TABLE gen_temp"};
+  object_.reset();
+  if (!caller_.run({&drop, 1}).is_ok()) reconnect();
+}
+
+// SQLite ignores foreign_keys inside a transaction, and defer_foreign_keys ends with it.
+void RecordedConnection::note_settings(std::span<const hrana::Statement> statements,
+                                       const Told& told, bool is_in_transaction) {
+  if (told.has_lost_objects) object_.reset();
+  for (const hrana::Statement& each : statements.first(told.succeeded))
+    if (is_pragma_setting(each) && !(is_in_transaction && each.sql.contains("foreign_keys")))
+      settings_.push_back(each);
+}
+
+Unit& RecordedConnection::new_unit() {
+  Unit& unit = units_.emplace_back(Unit{.number = units_.size(),
+                                        .foreign_keys = world_.swarm().node.database.foreign_keys,
+                                        .claim = Unit::Claim::no_effect,
+                                        .setup = settings_,
+                                        .sent = world_.now(),
+                                        .began = committed(),
+                                        .oldest = committed()});
+  if (object_) unit.setup.push_back(*object_);
+  const client::Counters& counters = caller_.stream().counters();
+  unit.counters = {counters.last_insert_rowid, counters.changes};
+  return unit;
+}
+
+// Plain SQLite cannot be given an earlier total_changes().
+void RecordedConnection::prepare(hrana::Statement& statement, const Unit& unit) const {
+  statement = with_positions(std::move(statement));
+  if (statement.role == Role::write) statement.sql += unit.tag();
+  constexpr std::string_view kTotal = ", total_changes()";
+  if (!is_unused_ && statement.sql.ends_with(kTotal))
+    statement.sql.resize(statement.sql.size() - kTotal.size());
+}
+
+void RecordedConnection::record(Unit& unit, const hrana::Statement& statement, const Told& told,
+                                std::size_t position) {
+  UnitStep& step = unit.steps.emplace_back(statement);
+  step.newest = committed();
+  if (position < told.seen.size()) step.seen = told.seen[position];
+}
+
+// The stream's state belongs to the last step of a call.
+void RecordedConnection::note_state(Unit& unit) {
+  UnitStep& step = unit.steps.back();
+  if (!step.seen) return;
+  step.leaves_transaction_open = caller_.stream().state() == StreamState::open;
+  const client::Counters& counters = caller_.stream().counters();
+  step.seen->counters = {std::to_string(counters.last_insert_rowid),
+                         std::to_string(counters.changes),
+                         std::to_string(counters.total_changes - total_at_start_)};
+  if (!sql_.has_exact_change_counts()) step.seen->counters.resize(1);
+}
+
+void RecordedConnection::run(StatementList statements) {
+  const std::size_t first = units_.size();
+  total_at_start_ = caller_.stream().counters().total_changes;
+  for (hrana::Statement& each : statements) {
+    Unit& unit = new_unit();
+    unit.follows = unit.needs_previous = unit.number > first;
+    unit.commits_alone = caller_.program() == Program::shell;
+    prepare(each, unit);
+  }
+  is_unused_ = false;
+  const Told told = caller_.run(statements);
+  note_settings(statements, told, false);
+  for (std::size_t i = 0; i < statements.size(); ++i) {
+    Unit& unit = units_[first + i];
+    record(unit, statements[i], told, i);
+    if (statements[i].role != Role::write) continue;
+    if (i <= told.succeeded) {
+      unit.claim = i < told.succeeded ? Unit::Claim::committed : told.claim;
+    } else if (told.claim != Unit::Claim::no_effect && !told.has_sql_error()) {
+      unit.claim = Unit::Claim::unknown;  // It may have shared a request whose results are lost.
+    }
+    if (unit.claim != Unit::Claim::committed) continue;
+    unit.newest = committed();
+    unit.acknowledged = world_.now();
+  }
+  if (statements.size() == 1) note_state(units_[first]);
+}
+
+void RecordedConnection::describe(const hrana::Statement& statement) {
+  describe_in(new_unit(), statement);
+}
+
+// Returns false if the transaction cannot go on.
+bool RecordedConnection::describe_in(Unit& unit, const hrana::Statement& statement) {
+  const Told told = caller_.describe(statement);
+  if (told.has_lost_objects) object_.reset();
+  record(unit, {Role::read, statement.sql}, told, 0);
+  unit.steps.back().is_described = true;
+  return !told.seen.empty();
+}
+
+void RecordedConnection::pause(bool keeps_alive) {
+  ClientThread& thread = *ClientThread::current();
+  thread.sleep(microseconds(rng_.below(rng_.chance(1, 5) ? 20'000 : 500)));
+  if (!rng_.chance(1, 25)) return;
+  // An idle transaction is suspended, and then repeated on newer rows.
+  const Duration idle_timeout = world_.swarm().node.streams.idle_timeout;
+  for (int i = 0; i < 2; ++i) {
+    thread.sleep(idle_timeout * 2 / 3);
+    if (keeps_alive) caller_.stream().keep_alive();
+  }
+}
+
+void RecordedConnection::run_transaction(StatementList statements, const TransactionStyle& style) {
+  Unit& unit = new_unit();
+  unit.commits_alone = true;
+  total_at_start_ = caller_.stream().counters().total_changes;
+  for (hrana::Statement& each : statements) prepare(each, unit);
+  is_unused_ = false;
+  if (statements.back().may_commit()) statements.back().sql += unit.tag();
+  std::span<const hrana::Statement> rest = statements;
+  if (style.begins_later) {
+    caller_.stream().begin_later(client_statement(rest.front()));
+    const hrana::Outcome no_rows{.status = hrana::Outcome::Status::ok, .affected = "0"};
+    record(unit, rest.front(), {.seen = {no_rows}}, 0);
+    rest = rest.subspan(1);
+  }
+  for (bool goes_on = true; goes_on && !rest.empty();) {
+    pause(style.keeps_alive);
+    // The statement after BEGIN takes the snapshot. An earlier description is a read of its own.
+    if (unit.steps.size() <= 1) unit.oldest = committed();
+    const bool is_sql = rest.front().role == Role::read || rest.front().role == Role::write;
+    if (style.describes && is_sql && rng_.chance(1, 3)) {
+      const bool is_unsent = unit.steps.size() == 1 && unit.steps[0].statement.role == Role::begin;
+      if (!describe_in(is_unsent ? new_unit() : unit, rest.front())) break;
+    }
+    goes_on =
+        run_in(unit, rest, std::min<std::size_t>(rest.size(), rng_.between(1, style.batch_max)));
+  }
+  caller_.stream().rollback();
+  // The next unit could not start from the TEMP objects that this one may have changed.
+  if (std::ranges::any_of(statements, changes_objects)) reconnect();
+}
+
+// Runs some statements of `rest`, and removes them. Returns false if the transaction cannot go on.
+bool RecordedConnection::run_in(Unit& unit, std::span<const hrana::Statement>& rest,
+                                std::size_t count) {
+  const bool is_last_call = count == rest.size() && rest.back().may_commit();
+  const Told told = caller_.run(rest.first(count));
+  note_settings(rest, told, true);
+  const std::size_t done = told.seen.size();
+  for (std::size_t i = 0; i < done; ++i) record(unit, rest[i], told, i);
+  rest = rest.subspan(done);
+  if (told.is_ok() || told.has_sql_error()) {
+    note_state(unit);
+    if (!is_last_call || !told.is_ok()) return caller_.stream().state() == StreamState::open;
+  } else if (told.is_refused && !told.has_lost_objects) {
+    rest = rest.subspan(1);
+    return true;
+  } else if (!is_last_call || rest.size() > 1) {
+    const bool is_lost = told.kind != client::Outcome::Kind::error && !told.is_abandoned;
+    if (is_lost && !unit.steps.empty() && rng_.chance(1, 2)) check_failed_transaction(unit);
+    return false;
+  } else {
+    record(unit, rest.front(), told, done);
+    unit.claim = told.claim;
+    if (told.claim != Unit::Claim::committed) return false;
+  }
+  unit.claim = has_written(unit) ? Unit::Claim::committed : Unit::Claim::unknown;
+  unit.newest = committed();
+  unit.acknowledged = world_.now();
+  return false;
+}
+
+// A careless program ignores the error. The rest of its transaction must not commit by itself.
+void RecordedConnection::check_failed_transaction(const Unit& unit) {
+  constexpr Rule kRule{"aborted transaction continued"};
+  for (const char* const sql : {"SELECT count(*) FROM gen_0", "COMMIT"}) {
+    const hrana::Statement next{.sql = sql};
+    const Told told = caller_.run({&next, 1});
+    if (told.has_lost_objects) object_.reset();
+    world_.violations().judged(kRule);
+    if (told.is_ok())
+      world_.violations().report(
+          world_.now(), kRule,
+          fmt::format(
+              "the real client lost the transaction of generated unit {}, and then ran '{}'",
+              unit.number, sql));
+  }
+}
+
+}  // namespace lockstep::sim::real_client
