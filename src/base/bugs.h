@@ -14,7 +14,7 @@
 namespace lockstep {
 
 // A bug is identified by the hash of its name. The table in base/bug_table/ defines the bugs, and
-// only bugs.cc includes it, so a new bug recompiles one file. ci/docs/bugs_page checks that the
+// only bugs.cc includes it, so a new bug recompiles one file. ci/docs/check_bugs.py checks that the
 // table and the uses of LOCKSTEP_BUG agree.
 enum class Bug : std::uint64_t { none };
 

@@ -1,7 +1,7 @@
 // Two instruments that let the simulator reach rare situations, and show that it did. A Tunable is
 // a size, count or time limit that seeds may vary. LOCKSTEP_DEFENCE counts a defensive branch. In
 // production the first is a constant and the second is nothing. Both are identified by the hash of
-// a name, and the tables in sim/world/instruments/ define the names.
+// a name, and the tables in sim/features/ define the names.
 #pragma once
 
 #include <cstdint>

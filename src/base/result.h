@@ -31,7 +31,8 @@ enum class Errc {
   needs_migration,  // the data is still in the format of release 0.1.0
 };
 
-// Why a request failed, where a client must tell the causes apart. The values are in base/outcome.h.
+// Why a request failed, where a client must tell the causes apart. The values are in
+// base/outcome.h.
 enum class Reason : unsigned char;
 
 struct Error {

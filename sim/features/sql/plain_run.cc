@@ -69,11 +69,6 @@ std::string compare_step(const UnitStep& step, const hrana::Outcome& seen,
                      (seen.names->empty() == expected.columns.empty() &&
                       std::ranges::all_of(*seen.names, is_column))))
     expected.columns = expected.rowid = "";
-  const auto is_column = [&](const std::string& name) { return expected.columns.contains(name + ' '); };
-  if (seen.names && (step.statement.sql.starts_with("ALTER") ||
-                     (seen.names->empty() == expected.columns.empty() &&
-                      std::ranges::all_of(*seen.names, is_column))))
-    expected.columns = expected.rowid = "";
   if (seen.text() == expected.text()) return "";
   return fmt::format("{}: {}", step.statement.text(), difference(seen.text(), expected.text()));
 }
@@ -93,35 +88,6 @@ std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const 
       !expected.message.empty() &&
       !(expected.code == "SQLITE_CONSTRAINT" && step.statement.sql.contains("gen_text"));
   if (!seen.extended_code.empty() && is_comparable &&
-      seen.extended_code != std::to_string(session.extended_code()))
-    return differs("extended_code", seen.extended_code, std::to_string(session.extended_code()));
-  if (!seen.origins.empty()) {
-    std::string origins;
-    for (const auto& each : session.origins(step.statement.sql))
-      origins += fmt::format("{}.{}.{};", each.database, each.table, each.column);
-    if (origins != seen.origins) return differs("origins", seen.origins, origins);
-  }
-  // The counters include the earlier units of the stream, which this session has not run.
-  if (seen.counters.empty() || unit.follows) return "";
-  std::vector counters = {session.last_rowid(), session.changes(), session.total_changes()};
-  counters.resize(seen.counters.size());
-  return differs("counters", fmt::to_string(fmt::join(seen.counters, ", ")),
-                 fmt::to_string(fmt::join(counters, ", ")));
-}
-
-// Compares the facts of the option c-api. The session has just run the step.
-std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const UnitStep& step,
-                          const hrana::Outcome& expected) {
-  const hrana::Outcome& seen = step.seen.value();
-  const auto differs = [&step](const char* what, const std::string& got, const std::string& right) {
-    if (got == right) return std::string();
-    return fmt::format("{}: {}: {}", step.statement.text(), what, difference(got, right));
-  };
-  if (step.leaves_transaction_open == session.is_autocommit())
-    return differs("in a transaction", session.is_autocommit() ? "yes" : "no",
-                   session.is_autocommit() ? "no" : "yes");
-  // An error without a message is the server's, such as a wrong number of arguments.
-  if (!seen.extended_code.empty() && !expected.message.empty() &&
       seen.extended_code != std::to_string(session.extended_code()))
     return differs("extended_code", seen.extended_code, std::to_string(session.extended_code()));
   if (!seen.origins.empty()) {

@@ -3,8 +3,8 @@
 #include <array>
 #include <utility>
 
-#include "base/outcome_texts.h"
 #include "base/bugs.h"
+#include "base/outcome_texts.h"
 #include "client/waiter.h"
 
 namespace lockstep::client {
