@@ -15,6 +15,7 @@
 #include "sim/features/undo/commit_undo.h"
 #include "sim/features/undo/table_undo.h"
 #include "sim/oracles/backup_oracle.h"
+#include "sim/oracles/errors.h"
 #include "sim/oracles/integrity.h"
 #include "sim/world/world.h"
 #include "sql/restore/candidate.h"
