@@ -56,7 +56,10 @@ void NotOpenHandler::handle(Request request, Responder responder, std::string da
                             ? not_open_response(request, raft_addr, damage)
                             : refusal(verdict, false);
     if (response.status == 401 && request.target.starts_with("/dump")) response = dump_refusal();
-    if (is_hrana(request)) response = hrana::in_protocol_form(std::move(response));
+    if (is_hrana(request))
+      response = hrana::in_protocol_form(std::move(response));
+    else
+      complete_outcome(response);
     response = in_event_source_form(request, std::move(response));
     response.common = std::move(common);
     responder.answer(std::move(response));
