@@ -22,6 +22,9 @@ namespace {
 
 constexpr Rule kMisreported{"snapshot shortage misreported"};
 constexpr Duration kSmallDiskBound = seconds(90);
+// A follower cannot see that the receiver of its snapshot has caught up, and retains its log until
+// `log_retention_timeout`. That is 300 s in a plan that does not set it.
+constexpr Duration kCompactionBound = seconds(300) + kSmallDiskBound;
 // Each row takes a page. Only the first half is ever updated, so that the last page is read by
 // nothing but a transfer.
 constexpr int kSmallDiskRows = 160;
@@ -239,7 +242,7 @@ class SmallDiskDrill : public Drill {
 
   // Afterwards no running node has the entries up to `index` in its log or its WAL.
   bool compact_logs(LogIndex index) {
-    for (const TimePoint end = world_.now() + kSmallDiskBound; world_.now() < end;) {
+    for (const TimePoint end = world_.now() + kCompactionBound; world_.now() < end;) {
       bool is_done = true;
       for (std::size_t i = 0; i < world_.size(); ++i) {
         Machine& machine = world_.machine(i);
@@ -331,6 +334,7 @@ void configure_small_disk_drill(Rng& rng, Swarm& swarm) {
   swarm.node.log.segment_bytes = 16U << 10U;
   swarm.node.checkpoint_wal_bytes = 32U << 10U;
   swarm.node.image_piece_bytes = one_of(rng, {32U << 10U, 64U << 10U});
+  swarm.tunables["log_retention_timeout"] = Duration(seconds(6)).count();
 }
 
 unsigned run_small_disk_rounds(World& world, std::span<const SmallDiskRound> rounds) {
