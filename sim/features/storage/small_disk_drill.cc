@@ -31,7 +31,7 @@ constexpr int kSmallDiskRows = 160;
 constexpr int kRowsPerWrite = 8;
 constexpr std::uint64_t kTooLittleSpace = 48U << 10U;
 // A whole replacement takes about this many disk operations.
-constexpr std::uint64_t kReplacementOperations = 110;
+constexpr std::uint64_t kReplacementOperations = 80;
 
 class SmallDiskDrill : public Drill {
  public:
@@ -89,6 +89,9 @@ class SmallDiskDrill : public Drill {
       if (const std::size_t drawn = draw_follower(); !is_victim(drawn)) victims_.push_back(drawn);
     for (const std::size_t victim : victims_) world_.crash(victim, {}, std::nullopt);
     if (!update_rows()) return false;
+    // A restart brings back the compacted entries of the newest log segment. Each update fills one.
+    if (round_.obstacle == Obstacle::forced_recovery && !(update_rows() && update_rows()))
+      return false;
     const LogIndex missed = committed();
     if (!round_.is_corrupt && !compact_logs(missed)) return false;
     for (const std::size_t victim : victims_) {
@@ -188,7 +191,9 @@ class SmallDiskDrill : public Drill {
       oracle_->has_asked.erase(victim);
       ++crashes_struck_;
     }
-    if (round_.crashes > 0 && !armed_in_ && oracle_->has_asked.contains(victim)) {
+    const bool is_due =
+        round_.aims_at_rename ? machine.repairing() : oracle_->has_asked.contains(victim);
+    if (round_.crashes > 0 && !armed_in_ && is_due) {
       --round_.crashes;
       armed_in_ = machine.process_start();
       world_.crash_in_job(victim, round_.crash_after, round_.crash, milliseconds(10));
@@ -320,7 +325,8 @@ SmallDiskRound draw_small_disk_round(Rng& rng, std::size_t voters, bool is_last)
   round.source_fault = one_of(rng, {Fault::none, Fault::none, Fault::dies,
                                     Fault::dies_and_others_lose_power, Fault::has_bad_page});
   round.crashes = one_of(rng, {0U, 1U, 1U, 3U});
-  round.crash_after = rng.below(kReplacementOperations);
+  round.aims_at_rename = rng.chance(1, 4);
+  round.crash_after = rng.below(round.aims_at_rename ? 3 : kReplacementOperations);
   round.crash.power = rng.chance(2, 3);
   round.crash.loss = one_of(rng, {Loss::all, Loss::prefix, Loss::subset, Loss::torn_512});
   return round;

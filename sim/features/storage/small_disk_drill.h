@@ -35,6 +35,8 @@ struct SmallDiskRound {
   unsigned crashes = 0;
   std::uint64_t crash_after = 0;
   Crash crash = {};
+  // The operations count from the start of the repair instead, whose first one is the rename.
+  bool aims_at_rename = false;
 };
 
 void configure_small_disk_drill(Rng& rng, Swarm& swarm);
