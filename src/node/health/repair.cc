@@ -197,6 +197,10 @@ bool Repair::note_sender(const wire::Frame& frame) {
   }
   peer->address = frame.reply_to;
   peer->heard_at = env_.clock.now();
+  using Kind = wire::ImageReply::Kind;
+  const auto* reply = std::get_if<wire::ImageReply>(&frame.body);
+  if (reply != nullptr && (reply->kind == Kind::piece || reply->kind == Kind::same))
+    peer->chunk_at = peer->heard_at;
   return true;
 }
 
@@ -278,6 +282,11 @@ std::string Repair::waits_for() const {
   if (const std::string& shortage = fetcher_.shortage().warning; !shortage.empty())
     return "a snapshot: " + shortage;
   if (migration_) return "";
+  // The advice below would send the operator after a fault while the transfer is going well.
+  const Peer& source = *std::ranges::max_element(peers_, {}, &Peer::chunk_at);
+  if (source.chunk_at && (working_ || env_.clock.now() - *source.chunk_at < kRepairPeerSilenceMax))
+    return "the rest of the snapshot from node " + source.id.value +
+           ". This node does not vote until then, so keep the other nodes running";
   std::string from;
   for (const Peer& peer : peers_) from += (from.empty() ? "" : ", ") + peer.id.value;
   std::string what = "a snapshot";

@@ -70,6 +70,7 @@ class Repair {
     NodeId id;
     std::string address;
     std::optional<TimePoint> heard_at = {};
+    std::optional<TimePoint> chunk_at = {};  // When it last sent a chunk of a snapshot.
   };
   Repair(env::Env env, const NodeOptions& options);
 

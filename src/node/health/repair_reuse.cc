@@ -39,6 +39,7 @@ void Repair::reuse_database(const ReusePermit& permit) {
                        "overwriting the database with a snapshot. This node does not vote or serve "
                        "requests until the snapshot is installed");
         database_damaged_ = true;
+        overdue_.over();
         least_ = std::max(least_, permit.confirmed);
         const auto source = std::ranges::find(peers_, permit.source, &Peer::id);
         snapshot_turn_ = static_cast<std::size_t>(source - peers_.begin());
