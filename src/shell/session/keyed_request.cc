@@ -160,7 +160,14 @@ class KeyedRequest {
     if (!error)
       return doubt_ && !first_error_in(answer.body) ? confirm_failure(answer) : Next::done;
     const WriteOutcome outcome = client::outcome_of(answer, *error);
-    if (outcome.effect == Effect::executed) return Next::done;
+    if (outcome.effect == Effect::executed) {
+      // A follower that has lost the leader's reply finds only short results in the log. The key
+      // stores longer ones, so the request is sent once more.
+      if (outcome.reason == Reason::left_open || std::exchange(is_executed_, true))
+        return Next::done;
+      doubt_ = session_.failure_of(answer, *error);
+      return Next::again;
+    }
     if (outcome.reason == Reason::key_expired) {
       if (doubt_) return Next::give_up;
       // The key's index was only too old.
@@ -203,6 +210,7 @@ class KeyedRequest {
   std::string key_;
   std::optional<Error> doubt_;  // An attempt may have taken effect, or may still do so.
   bool is_key_stored_ = false;
+  bool is_executed_ = false;  // A response without results has said that the request has run.
 };
 
 }  // namespace

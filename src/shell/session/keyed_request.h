@@ -26,8 +26,9 @@ struct KeySupport {
 };
 
 // Returns the complete response that holds for all attempts, which may be a failure. Errc::unknown:
-// the write may or may not take effect. After any other error it never does. With a `cluster`,
-// the write goes through that (cluster_sender.h), and Ctrl-C and -t cancel it for certain.
+// the write may or may not take effect. Errc::exists: it has run, and its results are missing.
+// After any other error it never takes effect. With a `cluster`, the write goes through that
+// (cluster_sender.h), and Ctrl-C and -t cancel it for certain.
 Result<client::Answer> send_keyed(Session& session, const client::Request& request,
                                   client::Cluster* cluster);
 
