@@ -1,6 +1,7 @@
 #include "shell/sql/temp_names.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/text/sql_tokens.h"
 #include "shell/util/statement_text.h"
@@ -8,8 +9,15 @@
 namespace lockstep::shell {
 namespace {
 
-// Returns the name in a CREATE or DROP, or "" if it has a schema other than temp.
-std::string object_name(const std::string& sql) {
+// A trigger can share its name with a table, and so can an index or a view of another schema.
+struct SchemaObject {
+  std::string kind;  // It is "table", "view", "trigger" or "index".
+  std::string name;  // It is "" if the object has a schema other than temp.
+  friend auto operator<=>(const SchemaObject&, const SchemaObject&) = default;
+};
+
+// Returns the object of a CREATE, DROP or ALTER.
+SchemaObject object_of(const std::string& sql) {
   const auto tokens = first_tokens(sql);
   const auto is = [&](std::size_t at, std::string_view word) {
     return at < tokens.size() && bare_name(tokens[at]) == word;
@@ -20,27 +28,47 @@ std::string object_name(const std::string& sql) {
   auto at = static_cast<std::size_t>(kind - tokens.begin()) + 1;
   if (is(at, "if")) at += is(at + 1, "not") ? 3U : 2U;
   if (is(at, "temp") && is(at + 1, ".")) at += 2;
-  return at < tokens.size() && !is(at + 1, ".") ? bare_name(tokens[at]) : "";
+  if (at >= tokens.size() || is(at + 1, ".")) return {};
+  return {bare_name(*kind), bare_name(tokens[at])};
+}
+
+// Returns nullopt unless the statement is an ALTER TABLE ... RENAME TO.
+std::optional<std::string> new_table_name(std::string_view sql) {
+  SqlTokens tokens(sql);
+  if (!is_keyword(tokens.next(), "alter")) return std::nullopt;
+  for (auto token = tokens.next(); !token.empty(); token = tokens.next()) {
+    if (!is_keyword(token, "rename") || !is_keyword(tokens.peek(), "to")) continue;
+    tokens.next();
+    return bare_name(tokens.next());
+  }
+  return std::nullopt;
 }
 
 }  // namespace
 
 std::set<std::string> lasting_temp_names(std::span<const client::Statement> statements) {
-  std::set<std::string> created;
-  std::set<std::string> lasting;
+  std::set<SchemaObject> created;
+  std::set<SchemaObject> lasting;
+  const auto add = [&](const SchemaObject& object) {
+    created.insert(object);
+    lasting.insert(object);
+  };
   for (const client::Statement& each : statements) {
-    if (each.kind == client::Statement::Kind::rollback_to)
+    if (each.kind == client::Statement::Kind::rollback_to) {
       lasting = created;  // It may undo a DROP.
-    if (!each.creates_objects && !each.drops_objects) continue;
-    const std::string name = object_name(each.sql);
-    if (each.creates_objects) {
-      created.insert(name);
-      lasting.insert(name);
-    } else if (!name.empty()) {
-      lasting.erase(name);
+    } else if (each.creates_objects) {
+      add(object_of(each.sql));
+    } else if (each.drops_objects) {
+      if (const SchemaObject object = object_of(each.sql); !object.name.empty())
+        lasting.erase(object);
+    } else if (const auto name = new_table_name(each.sql)) {
+      const SchemaObject object = object_of(each.sql);
+      if (!object.name.empty() && lasting.erase(object) != 0) add({object.kind, *name});
     }
   }
-  return lasting;
+  std::set<std::string> names;
+  for (const SchemaObject& object : lasting) names.insert(object.name);
+  return names;
 }
 
 bool TempObjects::may_be_used_by(std::span<const client::Statement> statements) const {
@@ -65,7 +93,7 @@ std::set<std::string> TempObjects::found_by(std::span<const client::Statement> s
   std::set<std::string> renewed;
   for (const client::Statement& each : statements) {
     if (!each.creates_objects && !each.drops_objects) continue;
-    const std::string name = object_name(each.sql);
+    const std::string name = object_of(each.sql).name;
     if (each.drops_objects) renewed.insert(name);
     const auto tokens = first_tokens(each.sql);
     const auto is_if = [](auto word, auto next) {
