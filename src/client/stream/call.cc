@@ -195,15 +195,19 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
   }
   const std::string key = cluster_.make_key(cluster_id);
   bool may_have_run = false;
+  std::optional<Reply> fenced;  // The error after which use_up() had no certain outcome.
   while (true) {
     Reply reply = attempt(
         request, LOCKSTEP_BUG(client_retry_has_new_key) ? cluster_.make_key(cluster_id) : key);
+    // Only use_up() sends another request with this key, so that has committed.
+    if (fenced && reply.code == "IDEMPOTENCY_KEY_REUSED") return *std::move(fenced);
     // A new cluster may have lost the commit together with its key.
     if (may_have_run && (reply.reason == kKeyExpired || reply.code == kClusterReplaced) &&
         !LOCKSTEP_BUG(client_expired_key_ends_doubt))
       return unknown(reply);
     // The caller then tries a newer key.
     if (reply.reason == kKeyExpired) return {"STREAM_EXPIRED", reply.message};
+    bool is_fenced = false;
     if (reply.code == "OUTCOME_UNKNOWN") {
       may_have_run = true;
     } else if (reply.code.empty() || reply.code == "STREAM_EXPIRED" ||
@@ -219,6 +223,7 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
       if (used.reason == kKeyExpired ||
           (!used.is_transient() && used.code != "IDEMPOTENCY_KEY_REUSED"))
         return unknown(reply);
+      is_fenced = true;
     }
     if (!wait() || (may_have_run && LOCKSTEP_BUG(client_gives_up_early))) {
       if (!may_have_run || (is_cancelled() && LOCKSTEP_BUG(client_cancels_without_fence)))
@@ -226,6 +231,7 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
       return is_cancelled() ? settle(request, key, reply) : unknown(reply);
     }
     if (reply.has_run) node.reset();
+    if (is_fenced) fenced = std::move(reply);
   }
 }
 
