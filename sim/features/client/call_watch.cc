@@ -55,6 +55,9 @@ void CallWatch::note_response(const client::Request& request, const client::Answ
     note_trouble();
   const bool has_key = !header_in(request.headers, "Idempotency-Key").empty();
   if (has_key) call_.was_settled = answer.status == 200 && code.empty();
+  if (has_key) call_.has_full_disk = code == "SQLITE_FULL";
+  call_.has_bare_replay |= header_in(answer.headers, "x-lockstep-replayed") == "true" &&
+                           answer.body.starts_with(R"({"baton":null)");
   call_.has_expired_key |= header_in(answer.headers, "x-lockstep-reason") == "key-expired";
   if (call_.first_trouble) note_calm(has_key);
 }
@@ -93,6 +96,8 @@ std::string CallWatch::objection_to_unknown(std::string_view message, Duration t
   if ((call_.has_expired_key || is_replaced) &&
       excluded("unknown outcomes of keys that may be forgotten"))
     return "";
+  // The client can rule out a late commit only by storing its key, which a full disk prevents.
+  if (call_.has_full_disk && excluded("unknown outcomes of keys that cannot be stored")) return "";
   if (const Duration lasted = world_.now() - *call_.first_trouble; lasted < timeout)
     return fmt::format("it gave up {} after its first failure; expected {}", to_string(lasted),
                        to_string(timeout));

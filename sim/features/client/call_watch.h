@@ -23,6 +23,8 @@ class CallWatch {
 
   // The number of failures so far, and of responses that report a failure of the cluster.
   [[nodiscard]] std::uint64_t troubles() const { return troubles_; }
+  // The call has got a stored response without a baton.
+  [[nodiscard]] bool has_bare_replay() const { return call_.has_bare_replay; }
   // Returns why the call must not now end with the `message` of an unknown outcome, or "". The
   // client had to keep trying for `timeout`.
   [[nodiscard]] std::string objection_to_unknown(std::string_view message, Duration timeout) const;
@@ -41,6 +43,8 @@ class CallWatch {
     std::optional<TimePoint> worked_since = {};  // The beginning of a long calm with commits.
     bool was_settled = false;                    // The last response to a key was a success.
     bool has_expired_key = false;
+    bool has_full_disk = false;  // The last response to a key was SQLITE_FULL.
+    bool has_bare_replay = false;
   };
 
   void note_trouble();

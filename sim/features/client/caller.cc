@@ -95,6 +95,7 @@ Told Caller::call(std::span<const client::Statement> statements) {
   const auto receive = [&](client::StatementResult&& result) {
     told.seen.push_back(describes ? seen_description(result) : seen_result(std::move(result)));
   };
+  if (stream_->state() != client::Stream::State::failed) failure_.reset();
   watch_.begin_call();
   draw_interruption();
   client::Outcome outcome;
@@ -113,6 +114,8 @@ Told Caller::call(std::span<const client::Statement> statements) {
   classify(outcome, told);
   if (!told.is_abandoned)
     judge(outcome, told, options, statements[std::min(told.succeeded, statements.size() - 1)].sql);
+  told.lacks_counters = watch_.has_bare_replay();
+  if (!outcome && !failure_) failure_ = outcome.kind;
   // A cancelled statement may leave no other trace than the loss of its stream.
   if (told.is_abandoned || ClientThread::current()->is_stopped()) troubles_at_start_.reset();
   ClientThread::current()->clear_interruption();
@@ -153,6 +156,8 @@ void Caller::judge(const client::Outcome& outcome, const Told& told,
   if (outcome) return;
   expect("unexpected response", !is_unexpected_code(outcome.code),
          "the error is not one that a valid call can get");
+  // A failed transaction repeats its error until it is ended.
+  if (failure_ == outcome.kind) return;
   constexpr Rule kCauseRule{"transaction error without a cause"};
   const bool is_stopped = ClientThread::current()->is_stopped();
   if (outcome.kind == OutcomeKind::cancelled)

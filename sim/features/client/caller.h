@@ -32,6 +32,7 @@ struct Told {
   bool is_refused = false;  // The client did not send it, because it had lost some state.
   bool is_abandoned = false;
   bool has_lost_objects = false;
+  bool lacks_counters = false;  // The response was a stored one without the stream's counters.
 
   [[nodiscard]] bool is_ok() const { return kind == client::Outcome::Kind::success; }
   [[nodiscard]] bool has_sql_error() const { return seen.size() > succeeded; }
@@ -72,6 +73,7 @@ class Caller {
   std::optional<client::Stream> stream_;
   // While the watch has this many troubles, the stream has no reason to lose any state.
   std::optional<std::uint64_t> troubles_at_start_ = 0;
+  std::optional<client::Outcome::Kind> failure_;  // Of the call that has failed the transaction.
 };
 
 }  // namespace lockstep::sim::real_client

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "sim/features/client/conversions.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::real_client {
 namespace {
@@ -110,10 +111,13 @@ void RecordedConnection::record(Unit& unit, const hrana::Statement& statement, c
 }
 
 // The stream's state belongs to the last step of a call.
-void RecordedConnection::note_state(Unit& unit) {
+void RecordedConnection::note_state(Unit& unit, const Told& told) {
   UnitStep& step = unit.steps.back();
   if (!step.seen) return;
   step.leaves_transaction_open = caller_.stream().state() == StreamState::open;
+  // Without a baton, a stored response does not count the rows of triggers or of a failed
+  // statement.
+  if (told.lacks_counters && excluded("counters after a stored response without a baton")) return;
   const client::Counters& counters = caller_.stream().counters();
   step.seen->counters = {std::to_string(counters.last_insert_rowid),
                          std::to_string(counters.changes),
@@ -146,7 +150,7 @@ void RecordedConnection::run(StatementList statements) {
     unit.newest = committed();
     unit.acknowledged = world_.now();
   }
-  if (statements.size() == 1) note_state(units_[first]);
+  if (statements.size() == 1) note_state(units_[first], told);
 }
 
 void RecordedConnection::describe(const hrana::Statement& statement) {
@@ -215,7 +219,7 @@ bool RecordedConnection::run_in(Unit& unit, std::span<const hrana::Statement>& r
   for (std::size_t i = 0; i < done; ++i) record(unit, rest[i], told, i);
   rest = rest.subspan(done);
   if (told.is_ok() || told.has_sql_error()) {
-    note_state(unit);
+    note_state(unit, told);
     if (!is_last_call || !told.is_ok()) return caller_.stream().state() == StreamState::open;
   } else if (told.is_refused && !told.has_lost_objects) {
     rest = rest.subspan(1);

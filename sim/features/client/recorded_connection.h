@@ -52,7 +52,7 @@ class RecordedConnection {
   void prepare(hrana::Statement& statement, const generated::Unit& unit) const;
   void record(generated::Unit& unit, const hrana::Statement& statement, const Told& told,
               std::size_t position);
-  void note_state(generated::Unit& unit);
+  void note_state(generated::Unit& unit, const Told& told);
   void note_settings(std::span<const hrana::Statement> statements, const Told& told,
                      bool is_in_transaction);
   bool describe_in(generated::Unit& unit, const hrana::Statement& statement);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/features/sql/client_sql.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/oracles/differential.h"
 #include "sim/oracles/plain_sqlite.h"
 
@@ -73,14 +74,18 @@ std::string compare_step(const UnitStep& step, const hrana::Outcome& seen,
   return fmt::format("{}: {}", step.statement.text(), difference(seen.text(), expected.text()));
 }
 
-// Compares the facts of the option c-api. The session has just run the step.
+// Compares the facts of the option c-api. The session has just run the step. `has_reset_changes`
+// means that an SQLITE_ERROR at run time has set changes() to 0 in this unit.
 std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const UnitStep& step,
-                          const hrana::Outcome& expected) {
+                          const hrana::Outcome& expected, bool has_reset_changes) {
   const hrana::Outcome& seen = step.seen.value();
   const auto differs = [&step](const char* what, const std::string& got, const std::string& right) {
     if (got == right) return std::string();
     return fmt::format("{}: {}: {}", step.statement.text(), what, difference(got, right));
   };
+  if (step.leaves_transaction_open == session.is_autocommit())
+    return differs("in a transaction", session.is_autocommit() ? "yes" : "no",
+                   session.is_autocommit() ? "no" : "yes");
   // An error without a message is the server's, such as a wrong number of arguments.
   // FTS5 passes on the extended code of an inner statement only if the connection has asked for
   // such codes, which the server's has and this one has not.
@@ -100,6 +105,12 @@ std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const 
   if (seen.counters.empty() || unit.follows) return "";
   std::vector counters = {session.last_rowid(), session.changes(), session.total_changes()};
   counters.resize(seen.counters.size());
+  // A new stream reports 0 changes also after an SQLITE_ERROR at compile time, which leaves them as
+  // they were. The real client cannot tell the two apart, and keeps the value of the lost stream.
+  if (unit.counters && has_reset_changes && counters.size() > 1 && counters[1] == 0 &&
+      seen.counters[1] == std::to_string(unit.counters->rows_affected) &&
+      excluded("the count of changes after an SQLITE_ERROR"))
+    counters[1] = unit.counters->rows_affected;
   return differs("counters", fmt::to_string(fmt::join(seen.counters, ", ")),
                  fmt::to_string(fmt::join(counters, ", ")));
 }
@@ -113,8 +124,11 @@ StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const
   for (const hrana::Statement& each : unit.setup) session.run(each);
   if (unit.counters) session.set_counters(*unit.counters);
   StreamRun run;
+  bool has_reset_changes = false;
   for (const UnitStep& step : std::span(unit.steps).first(count)) {
+    const std::int64_t changes = session.changes();
     hrana::Outcome outcome = run_step(session, step, observed);
+    has_reset_changes |= outcome.code == "SQLITE_ERROR" && session.changes() != changes;
     run.has_failed = outcome.has_failed();
     // The last rowid may be that of an earlier unit of the stream.
     if (step.seen && unit.follows && session.last_rowid() == 0) outcome.rowid = step.seen->rowid;
@@ -123,7 +137,7 @@ StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const
       run.difference = "its sequence succeeded; expected " + outcome.text();
     if (step.seen) run.difference = compare_step(step, *step.seen, outcome);
     if (step.seen && run.difference.empty())
-      run.difference = compare_facts(session, unit, step, outcome);
+      run.difference = compare_facts(session, unit, step, outcome, has_reset_changes);
     if (!run.difference.empty() || (run.has_failed && (!step.seen || session.is_autocommit())))
       break;
   }
