@@ -1,5 +1,7 @@
 // The injected bugs in interactive transactions.
 // base/bugs.cc describes the columns.
+{"keyed_write_ignores_pragmas",
+ "a write with an idempotency key runs without the PRAGMAs that precede it in its request"},
 {"commit_after_step_down", "a COMMIT succeeds although its leader has lost leadership"},
 {"aborted_transaction_continues",
  "after the server has rolled a transaction back, its later statements commit one by one"},

@@ -421,6 +421,11 @@ void OwnedStream::write() {
   add_look_ahead(step, statement_->control, statement_->look_ahead,
                  std::min(request_->ahead_max, kAheadStatementsMax()));
   if (ends_chain(step)) step.ends_request = request_->blank_replies;
+  if (step.ends_request > 0U && !step.expects_transaction &&
+      LOCKSTEP_BUG(keyed_write_ignores_pragmas)) {
+    step.state.foreign_keys.reset();
+    step.state.pragmas.clear();
+  }
   send(std::move(step));
 }
 
