@@ -26,7 +26,7 @@ constexpr Duration kSmallDiskBound = seconds(90);
 // `log_retention_timeout`. That is 300 s in a plan that does not set it.
 constexpr Duration kCompactionBound = seconds(300) + kSmallDiskBound;
 // Each row takes a page. Only the first half is ever updated, so that the last page is read by
-// nothing but a transfer.
+// nothing but a transfer and the final check.
 constexpr int kSmallDiskRows = 160;
 constexpr int kRowsPerWrite = 8;
 constexpr std::uint64_t kTooLittleSpace = 48U << 10U;
@@ -65,6 +65,7 @@ class SmallDiskDrill : public Drill {
   bool run_round() {
     if (!converge() || !compact_logs(committed())) return false;
     oracle_.emplace(world_);
+    damaged_source_.reset();
     auto watch = [this](Machine& machine, const wire::Frame& frame, Promise) {
       oracle_->sent(machine, frame);
     };
@@ -212,6 +213,7 @@ class SmallDiskDrill : public Drill {
   void hit_source(std::size_t source, SourceFault fault) {
     if (fault == SourceFault::none) return;
     if (fault == SourceFault::has_bad_page) {
+      damaged_source_ = source;
       corrupt_page(source, (database_bytes(source) / 4096) - 1);
       return shrink_disk(source, database_bytes(source) * 2 / 3);
     }
@@ -232,11 +234,17 @@ class SmallDiskDrill : public Drill {
   bool check_rows() {
     const std::string expected = fmt::format("{} rows with the sum {}", kSmallDiskRows,
                                              std::reduce(versions_.begin(), versions_.end()));
+    const api::Request query = http_request(
+        "POST", "/db/query?level=none",
+        R"(["SELECT count(*) || ' rows with the sum ' || sum(version) FROM small_disk"])");
     for (std::size_t i = 0; i < world_.size(); ++i) {
-      const auto response = world_.ask(
-          i, http_request("POST", "/db/query?level=none",
-                          R"(["SELECT count(*) || ' rows with the sum ' || sum(version) )"
-                          R"(FROM small_disk"])"));
+      auto response = world_.ask(i, query);
+      // If the victim has turned to another source, this query is the first to read the bad page.
+      if (i == damaged_source_ && !(response && response->body.contains(R"("values")"))) {
+        world_.run_for(seconds(1));
+        if (!converge()) return false;
+        response = world_.ask(i, query);
+      }
       const std::string found = response ? response->body : "no response";
       if (!expect("acknowledged row lost", found.contains('"' + expected + '"'),
                   fmt::format("{} should have {}, but returns {}", name_of(i), expected, found)))
@@ -303,6 +311,7 @@ class SmallDiskDrill : public Drill {
   SmallDiskRound round_;
   std::optional<SmallDiskOracle> oracle_;
   std::vector<std::size_t> victims_;
+  std::optional<std::size_t> damaged_source_;
   std::optional<std::uint64_t> armed_in_;  // The victim's process that is about to die.
   unsigned crashes_struck_ = 0;
   unsigned writes_left_ = 0;
