@@ -67,14 +67,14 @@ TEST_F(HranaSessions, a_portable_baton_is_reported_again_after_each_use) {
 
 TEST_F(HranaSessions, only_the_newest_spent_batons_are_kept_and_only_for_their_user) {
   const Baton baton = open(1);
-  sessions_.remove(1, "idle");
+  sessions_.remove(1, "idle", Reason::idle);
   EXPECT_FALSE(sessions_.stream_of(baton, "ann"));
   EXPECT_EQ(sessions_.find_spent(baton, "bob"), nullptr);
   sessions_.add(2, "ann");
   for (std::size_t i = 1; i < kSpentBatonsMax(); ++i)
     sessions_.use_baton(2, {.nonce = sessions_.draw_nonce()}, false);
   ASSERT_NE(sessions_.find_spent(baton, "ann"), nullptr);
-  EXPECT_EQ(sessions_.find_spent(baton, "ann")->reason, "idle");
+  EXPECT_EQ(sessions_.find_spent(baton, "ann")->reason, Reason::idle);
   EXPECT_FALSE(sessions_.find_spent(baton, "ann")->was_used);
   sessions_.use_baton(2, {.nonce = sessions_.draw_nonce()}, false);
   EXPECT_EQ(sessions_.find_spent(baton, "ann"), nullptr);
