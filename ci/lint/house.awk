@@ -189,7 +189,7 @@ function check_include(   name, parts, other, reasoned) {
   }
   # The judge of what src/sql makes of a request must not go through src/sql. Fuzzers make files, as tests do.
   if (name == "sqlite3.h" && room != "sql" && file !~ /^src\/restore\/rows\// &&
-      top != "tests" && top != "fuzz" && file != "sim/oracles/plain_sqlite.cc" &&
+      top != "tests" && top != "fuzz" && file !~ /^sim\/oracles\/plain_(sqlite|vectors)\.cc$/ &&
       file != "sim/features/transactions/oracles/plain_session.cc" && file != "sim/oracles/plain_keys.cc" &&
       file !~ /^sim\/(features\/(admin|loads|undo)\/|oracles\/(sqlite_file|backup_oracle)\.)/ &&
       file != "sim/soak/store_retention.cc" && file != "sim/apptest/workload/database_copy.cc")

@@ -1,3 +1,4 @@
+// The SQL tokenizer and splitter, compared with SQLite itself.
 #include <gtest/gtest.h>
 
 #include <array>
