@@ -98,6 +98,11 @@ Unit& RecordedConnection::new_unit() {
 void RecordedConnection::prepare(hrana::Statement& statement, const Unit& unit) const {
   statement = with_positions(std::move(statement));
   if (statement.role == Role::write) statement.sql += unit.tag();
+  // Against its manual, SQLite sets changes() to 0 for the EXPLAIN of a write. A stream does so
+  // only on the writer, and its client cannot tell where a statement runs.
+  if (statement.sql.starts_with("EXPLAIN") && statement.sql.contains("UPDATE") &&
+      excluded("EXPLAIN of a write through the real client"))
+    statement.sql = "EXPLAIN QUERY PLAN SELECT a FROM gen_extra WHERE id = 1";
   constexpr std::string_view kTotal = ", total_changes()";
   if (!is_unused_ && statement.sql.ends_with(kTotal))
     statement.sql.resize(statement.sql.size() - kTotal.size());

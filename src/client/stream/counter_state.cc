@@ -1,7 +1,6 @@
 #include "client/stream/counter_state.h"
 
 #include "base/bugs.h"
-#include "base/text/sql_tokens.h"
 
 namespace lockstep::client {
 namespace {
@@ -18,16 +17,6 @@ std::int64_t wrapping_sum(std::int64_t a, std::int64_t b) {
 bool has_failed_in_change(std::span<const Statement* const> sent, const Reply& reply) {
   return reply.has_run && (reply.code == "SQLITE_CONSTRAINT" || reply.code == "SQLITE_MISMATCH") &&
          reply.results.size() < sent.size() && sent[reply.results.size()]->changes_rows;
-}
-
-// SQLite sets changes() to 0 for the EXPLAIN of an INSERT, UPDATE or DELETE.
-bool explains_change(std::string_view sql) {
-  if (!is_one_of(next_token(sql), {"explain"})) return false;
-  if (std::string_view rest = sql; is_one_of(next_token(rest), {"query"})) {
-    next_token(rest);
-    sql = rest;
-  }
-  return Statement(std::string(sql)).changes_rows;
 }
 
 }  // namespace
@@ -47,9 +36,7 @@ void CounterState::note(std::span<const Statement* const> sent, const Reply& rep
       values_.last_insert_rowid = *result.last_insert_rowid;
       if (has_stream) lost_.reset(kLastInsertRowid);
     }
-    const bool is_explained =
-        lost_[kChanges] && sent[i]->kind == Statement::Kind::read && explains_change(sent[i]->sql);
-    if (!sent[i]->changes_rows && !is_explained) continue;
+    if (!sent[i]->changes_rows) continue;
     values_.changes = result.changes;
     values_.total_changes = wrapping_sum(values_.total_changes, result.changes);
     if (has_stream) lost_.reset(kChanges);
