@@ -74,18 +74,19 @@ std::string compare_step(const UnitStep& step, const hrana::Outcome& seen,
   return fmt::format("{}: {}", step.statement.text(), difference(seen.text(), expected.text()));
 }
 
-// Compares the facts of the option c-api. The session has just run the step. `has_reset_changes`
-// means that an SQLITE_ERROR at run time has set changes() to 0 in this unit.
-std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const UnitStep& step,
-                          const hrana::Outcome& expected, bool has_reset_changes) {
+std::string fact_difference(const UnitStep& step, const char* what, const std::string& got,
+                            const std::string& right) {
+  if (got == right) return "";
+  return fmt::format("{}: {}: {}", step.statement.text(), what, difference(got, right));
+}
+
+// Compares the facts of the option c-api, except the counters. The session has just run the step.
+std::string compare_facts(hrana::PlainSession& session, const UnitStep& step,
+                          const hrana::Outcome& expected) {
   const hrana::Outcome& seen = step.seen.value();
-  const auto differs = [&step](const char* what, const std::string& got, const std::string& right) {
-    if (got == right) return std::string();
-    return fmt::format("{}: {}: {}", step.statement.text(), what, difference(got, right));
-  };
   if (step.leaves_transaction_open == session.is_autocommit())
-    return differs("in a transaction", session.is_autocommit() ? "yes" : "no",
-                   session.is_autocommit() ? "no" : "yes");
+    return fact_difference(step, "in a transaction", session.is_autocommit() ? "yes" : "no",
+                           session.is_autocommit() ? "no" : "yes");
   // An error without a message is the server's, such as a wrong number of arguments.
   // FTS5 passes on the extended code of an inner statement only if the connection has asked for
   // such codes, which the server's has and this one has not.
@@ -94,13 +95,21 @@ std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const 
       !(expected.code == "SQLITE_CONSTRAINT" && step.statement.sql.contains("gen_text"));
   if (!seen.extended_code.empty() && is_comparable &&
       seen.extended_code != std::to_string(session.extended_code()))
-    return differs("extended_code", seen.extended_code, std::to_string(session.extended_code()));
+    return fact_difference(step, "extended_code", seen.extended_code,
+                           std::to_string(session.extended_code()));
   if (!seen.origins.empty()) {
     std::string origins;
     for (const auto& each : session.origins(step.statement.sql))
       origins += fmt::format("{}.{}.{};", each.database, each.table, each.column);
-    if (origins != seen.origins) return differs("origins", seen.origins, origins);
+    if (origins != seen.origins) return fact_difference(step, "origins", seen.origins, origins);
   }
+  return "";
+}
+
+// `has_reset_changes` means that an SQLITE_ERROR at run time has set changes() to 0 in this unit.
+std::string compare_counters(const hrana::PlainSession& session, const Unit& unit,
+                             const UnitStep& step, bool has_reset_changes) {
+  const hrana::Outcome& seen = step.seen.value();
   // The counters include the earlier units of the stream, which this session has not run.
   if (seen.counters.empty() || unit.follows) return "";
   std::vector counters = {session.last_rowid(), session.changes(), session.total_changes()};
@@ -111,8 +120,8 @@ std::string compare_facts(hrana::PlainSession& session, const Unit& unit, const 
       seen.counters[1] == std::to_string(unit.counters->rows_affected) &&
       excluded("the count of changes after an SQLITE_ERROR"))
     counters[1] = unit.counters->rows_affected;
-  return differs("counters", fmt::to_string(fmt::join(seen.counters, ", ")),
-                 fmt::to_string(fmt::join(counters, ", ")));
+  return fact_difference(step, "counters", fmt::to_string(fmt::join(seen.counters, ", ")),
+                         fmt::to_string(fmt::join(counters, ", ")));
 }
 
 }  // namespace
@@ -136,8 +145,14 @@ StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const
     if (run.has_failed && unit.has_succeeded)
       run.difference = "its sequence succeeded; expected " + outcome.text();
     if (step.seen) run.difference = compare_step(step, *step.seen, outcome);
-    if (step.seen && run.difference.empty())
-      run.difference = compare_facts(session, unit, step, outcome, has_reset_changes);
+    if (step.seen && run.difference.empty()) run.difference = compare_facts(session, step, outcome);
+    bool is_unvalidated = step.is_described;
+    if (step.seen && run.difference.empty()) {
+      run.difference = compare_counters(session, unit, step, has_reset_changes);
+      is_unvalidated = step.seen->counters.size() > 1;
+    }
+    if (is_unvalidated && !run.difference.empty())
+      run.unvalidated_step = static_cast<std::size_t>(&step - unit.steps.data());
     if (!run.difference.empty() || (run.has_failed && (!step.seen || session.is_autocommit())))
       break;
   }

@@ -145,9 +145,34 @@ class UnitOracle {
                                        stamp, unit.sent, unit.acknowledged);
   }
 
+  // A node that repeats a transaction on a newer state compares only the results of its statements.
+  // A description, or the counts of changes after a step, may therefore be those of an earlier
+  // state that the transaction can have seen. `newest` is the last of these states.
+  StreamRun run_on_writer(const std::string& file, std::size_t newest, const Unit& unit,
+                          std::size_t count, std::span<const StreamStatement> observed) {
+    StreamRun run = run_steps(file, states_.staging, unit, count, observed);
+    if (!run.unvalidated_step || unit.steps.size() == 1) return run;
+    const std::size_t at = *run.unvalidated_step;
+    for (std::size_t state = state_at(unit.oldest); state <= newest; ++state) {
+      if (!run_steps(states_.files[state], states_.staging, unit, at + 1, observed)
+               .difference.empty())
+        continue;
+      static_assert(excluded("descriptions and counts of changes before a repeat"));
+      Unit rest = unit;
+      if (rest.steps[at].is_described) {
+        rest.steps.erase(rest.steps.begin() + static_cast<std::ptrdiff_t>(at));
+        --count;
+      } else {
+        rest.steps[at].seen.value().counters.resize(1);
+      }
+      return run_on_writer(file, newest, rest, count, observed);
+    }
+    return run;
+  }
+
   void replay_stream(const Unit& unit, const ExecutedWrite& write) {
-    StreamRun run =
-        run_steps(states_.files.back(), states_.staging, unit, unit.steps.size(), write.statements);
+    StreamRun run = run_on_writer(states_.files.back(), states_.newest(), unit, unit.steps.size(),
+                                  write.statements);
     expect(kResultRule, unit, run.difference.empty(), at_index(run.difference));
     if (unit.needs_previous &&
         units_[unit.number - 1].steps.front().statement.role == hrana::Role::write)
@@ -301,18 +326,20 @@ class UnitOracle {
     // proposed and then lost.
     static_assert(excluded("results of write transactions that do not commit"));
     for (const std::size_t count : {on_snapshot, confirmed})
-      if (count > 0) judge_steps(unit, count);
+      if (count > 0) judge_steps(unit, count, count > on_snapshot);
   }
 
-  void judge_steps(const Unit& unit, std::size_t count) {
+  void judge_steps(const Unit& unit, std::size_t count, bool is_on_writer) {
     std::size_t oldest = state_at(unit.oldest);
     if (unit.follows && units_[unit.number - 1].claim == Unit::Claim::committed &&
         logged_.contains(unit.number - 1))
       oldest = std::max(oldest, logged_.at(unit.number - 1));
-    find_state(unit.has_session_reads ? kSessionRule : kResultRule, unit, oldest,
-               std::max(unit.steps[count - 1].newest, unit.oldest), [&](const std::string& file) {
-                 return run_steps(file, states_.staging, unit, count, {}).difference;
-               });
+    const LogIndex newest = std::max(unit.steps[count - 1].newest, unit.oldest);
+    const auto compare = [&](const std::string& file) {
+      return is_on_writer ? run_on_writer(file, state_at(newest), unit, count, {}).difference
+                          : run_steps(file, states_.staging, unit, count, {}).difference;
+    };
+    find_state(unit.has_session_reads ? kSessionRule : kResultRule, unit, oldest, newest, compare);
   }
 
   World& world_;
