@@ -19,6 +19,8 @@ namespace {
 constexpr Duration kConvergeBound = seconds(90);
 constexpr Duration kWriteBound = seconds(20);
 constexpr Duration kAnswerBound = seconds(20);
+// The real client sets no `timeout`, so a node waits 30 s for a forwarded request that was lost.
+constexpr Duration kDefaultTimeoutAnswerBound = seconds(45);
 constexpr Duration kAttempt = seconds(3);
 constexpr int kDumpTries = 20;
 constexpr std::uint64_t kFinalClient = 900;  // process numbers of the last operations
@@ -187,12 +189,16 @@ std::optional<Tables> compare_tables(World& world) {
 
 void check_all_answered(World& world) {
   world.violations().judged("request never answered");
-  for (Duration waited{}; waited <= kAnswerBound && world.clients().overdue(waited);
-       waited += seconds(1))
-    world.run_for(seconds(1));
-  if (const auto late = world.clients().overdue(kAnswerBound)) {
-    world.violations().report(world.now(), "request never answered", *late);
-  }
+  const auto overdue_after = [&world](Duration bound) {
+    for (Duration waited{}; waited <= bound && world.clients().overdue(waited);
+         waited += seconds(1))
+      world.run_for(seconds(1));
+    return world.clients().overdue(bound);
+  };
+  std::optional<std::string> late = overdue_after(kAnswerBound);
+  if (late && late->starts_with("/v3/pipeline on "))
+    late = overdue_after(kDefaultTimeoutAnswerBound);
+  if (late) world.violations().report(world.now(), "request never answered", *late);
 }
 
 bool converge(World& world, Duration bound) {
