@@ -66,7 +66,8 @@ ClientNetwork::Mishap ClientNetwork::draw_mishap(const api::Request& request) {
   const bool has_key =
       std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
   if (!has_faults() || !rng_.chance(mishaps_per_100_, has_key ? 50 : 100)) return none;
-  if (rng_.chance(1, 12)) return outage;
+  // A key can expire while its commit is in doubt only during an outage.
+  if (rng_.chance(1, has_key && world_.swarm().expires_keys ? 2 : 12)) return outage;
   return one_of(rng_, {lost_request, late_request, late_request, lost_response, lost_response});
 }
 
