@@ -1,0 +1,125 @@
+#include "client/stream/stream.h"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace lockstep::client {
+namespace THIS_FILE {
+
+// A node that gives its responses in order. An empty one is a connection that breaks.
+class ScriptedNode final : public Platform {
+ public:
+  std::deque<std::optional<Answer>> responses;
+
+  Result<std::unique_ptr<Transport>> connect(const HostPort&, const Patience&,
+                                             std::shared_ptr<const tls::Context>) override {
+    return std::make_unique<Connection>(*this);
+  }
+  TimePoint now() override { return now_; }
+  void sleep(Duration span, int) override { now_ += span; }
+  bool is_stopped(int) override { return false; }
+  std::array<std::uint64_t, 2> random_bits() override { return {++draws_, 0}; }
+  std::int64_t process_id() override { return 1; }
+  Waiter* waiter() override { return nullptr; }
+  void lock() override {}
+  void unlock() override {}
+
+ private:
+  struct Connection final : Transport {
+    explicit Connection(ScriptedNode& owner) : node(owner) {}
+    bool usable() override { return true; }
+    [[nodiscard]] bool was_left_usable() const override { return true; }
+    Result<Answer> exchange(const Request& request, const Patience&,
+                            const Receiver& receiver) override {
+      if (!request.body.contains("stmt"))
+        return Answer{.status = 200, .headers = {{"x-lockstep-index", "1"}}, .body = ""};
+      std::optional<Answer> answer;
+      if (!node.responses.empty()) {
+        answer = std::move(node.responses.front());
+        node.responses.pop_front();
+      }
+      if (!answer) return fail(Errc::unknown, "the connection was reset");
+      if (answer->status == 200) TRY(receiver(*answer, std::exchange(answer->body, {})));
+      return *std::move(answer);
+    }
+
+    ScriptedNode& node;
+  };
+
+  TimePoint now_;
+  std::uint64_t draws_ = 0;
+};
+
+std::string error_of(const std::string& code) {
+  return R"({"code":")" + code + R"(","message":"failed"})";
+}
+
+Answer refusal(unsigned status, const std::string& code) {
+  return {.status = status, .headers = {}, .body = error_of(code)};
+}
+
+Answer response_with(const std::string& result, const std::string& changes) {
+  return {.status = 200,
+          .headers = {},
+          .body = R"({"baton":"b","results":[)" + result +
+                  R"(,{"response":{"is_autocommit":true,"last_insert_rowid":"0","changes":")" +
+                  changes + R"(","total_changes":")" + changes + R"("}}]})"};
+}
+
+Answer failure(const std::string& code) {
+  return response_with(R"({"error":)" + error_of(code) + "}", "0");
+}
+
+Answer success(const std::string& changes) {
+  return response_with(
+      R"({"response":{"result":{"cols":[],"affected_row_count":)" + changes + "}}}", changes);
+}
+
+class StreamTest : public testing::Test {
+ protected:
+  // Leaves a stream that has replaced one whose last statement changed 5 rows.
+  void lose_stream_after_write() {
+    node.responses = {success("5")};
+    ASSERT_TRUE(stream.run(Statement("UPDATE t SET a = 1")));
+    stream.close();
+    ASSERT_EQ(stream.counters().changes, 5);
+  }
+
+  ScriptedNode node;
+  Cluster cluster{{.hosts = {{"node", 4001}}}, node};
+  Stream stream{cluster};
+};
+
+TEST_F(StreamTest, write_reports_its_own_error_after_the_response_to_its_fence_is_lost) {
+  node.responses = {std::nullopt, failure("SQLITE_ERROR"), std::nullopt,
+                    refusal(422, "IDEMPOTENCY_KEY_REUSED")};
+  const Outcome outcome = stream.run(Statement("INSERT INTO missing VALUES(1)"));
+  EXPECT_EQ(outcome.kind, Outcome::Kind::error);
+  EXPECT_EQ(outcome.code, "SQLITE_ERROR");
+  EXPECT_TRUE(outcome.is_from_sqlite);
+  EXPECT_TRUE(node.responses.empty());
+}
+
+TEST_F(StreamTest, constraint_error_on_a_new_stream_sets_changes_to_zero) {
+  lose_stream_after_write();
+  node.responses = {failure("SQLITE_CONSTRAINT"), success("0")};
+  EXPECT_EQ(stream.run(Statement("UPDATE t SET id = 1")).code, "SQLITE_CONSTRAINT");
+  EXPECT_EQ(stream.counters().changes, 0);
+  EXPECT_TRUE(stream.run(Statement("SELECT changes()")));
+}
+
+TEST_F(StreamTest, compile_error_on_a_new_stream_keeps_changes) {
+  lose_stream_after_write();
+  node.responses = {failure("SQLITE_ERROR")};
+  EXPECT_EQ(stream.run(Statement("UPDATE missing SET id = 1")).code, "SQLITE_ERROR");
+  EXPECT_EQ(stream.counters().changes, 5);
+  EXPECT_TRUE(stream.run(Statement("SELECT changes()")).message.contains("was lost"));
+}
+
+}  // namespace THIS_FILE
+}  // namespace lockstep::client
