@@ -58,6 +58,16 @@ bool reads_on_writer(const Unit& unit) {
          unit.setup.back().sql.starts_with("CREATE");
 }
 
+// The real client has reported ALREADY_COMMITTED.
+bool has_lost_response(const Unit& unit) {
+  return unit.counters && unit.claim == Unit::Claim::committed && !unit.steps.back().seen;
+}
+
+bool is_query_only(const Unit& unit) {
+  return std::ranges::any_of(
+      unit.setup, [](const hrana::Statement& each) { return each.sql == "PRAGMA query_only=1"; });
+}
+
 class UnitOracle {
  public:
   UnitOracle(World& world, const Units& units, const StatementList& contents)
@@ -68,7 +78,9 @@ class UnitOracle {
     const bool is_whole = replayed.value == world_.raft_oracle().committed().size();
     for (const Unit& unit : units_) {
       if (logged_.contains(unit.number) || world_.violations().any()) continue;
-      if (is_whole)
+      if (is_whole && has_lost_response(unit))
+        judge_stored_error(unit);
+      else if (is_whole)
         expect(kClaimRule, unit, unit.claim != Unit::Claim::committed,
                "it was acknowledged, but no committed entry holds it");
       if (!unit.request)
@@ -304,6 +316,16 @@ class UnitOracle {
     } while (!rest.text.empty() && !world_.violations().any());
   }
 
+  // With a small limit on stored responses, even one that holds only an error is not stored, and a
+  // repeat gets ALREADY_COMMITTED. A unit without an entry must then fail on plain SQLite.
+  void judge_stored_error(const Unit& unit) {
+    static_assert(excluded("errors that are too long to be stored"));
+    find_state(kClaimRule, unit, state_at(unit.oldest), unit.newest, [&](const std::string& file) {
+      const bool fails = run_steps(file, states_.staging, unit, unit.steps.size(), {}).has_failed;
+      return fails ? "" : "it succeeds, and was reported as committed, but no entry holds it";
+    });
+  }
+
   // A transaction on the writer can see commits that are then lost. Only the reads before that, and
   // all that precedes a constraint error, are certain.
   void judge_without_entry(const Unit& unit, LogIndex replayed) {
@@ -314,13 +336,16 @@ class UnitOracle {
       if (!step.seen || step.newest > replayed) break;
       if (has_leader_inputs(step.statement) && !step.is_described) break;
       const hrana::Role role = step.statement.role;
-      if (on_snapshot == i && !reads_on_writer(unit) &&
+      const bool follows_snapshot_reads = on_snapshot == i;
+      if (follows_snapshot_reads && !reads_on_writer(unit) &&
           (role == hrana::Role::read || role == hrana::Role::begin ||
            role == hrana::Role::begin_read_only))
         ++on_snapshot;
-      // No lost commit can explain a refusal to write.
-      if (step.seen->code == "SQLITE_CONSTRAINT" || step.seen->code == "SQLITE_READONLY")
-        confirmed = i + 1;
+      // No lost commit can explain a refusal to write. But with query_only, earlier steps may have
+      // run on the writer, and the refusal does not wait for the commits that they have seen.
+      const bool is_refused =
+          step.seen->code == "SQLITE_READONLY" && (follows_snapshot_reads || !is_query_only(unit));
+      if (step.seen->code == "SQLITE_CONSTRAINT" || is_refused) confirmed = i + 1;
     }
     // The results of a transaction that does not commit may include rows of a write that a leader
     // proposed and then lost.
