@@ -94,6 +94,7 @@ TEST_F(ImageFetcherTest, head_is_accepted_although_it_was_asked_for_again_meanwh
   fetcher_->on_reply(
       NodeId{"b"},
       {.id = asks_.at(0).id, .session = 1, .kind = wire::ImageReply::Kind::head, .head = head()});
+  turns_.run_next();  // The fetcher first measures the room on its disk.
   EXPECT_EQ(world_.log.count("receiving the snapshot"), 1);
 }
 
