@@ -45,7 +45,7 @@ std::string check_snapshot(const ProbeOutcome& seen, std::optional<std::uint64_t
   if (!trailing_logs || (seen.world.swarm().archives && excluded("trailing_logs with an archive")))
     return "";
   const LogIndex first = seen.machine.node().core().first_index();
-  if (first.value + *trailing_logs > due.value || first > seen.log_held_from) return "";
+  if (first.value + *trailing_logs > std::min(due, seen.log_held_from).value) return "";
   return fmt::format("the log begins at index {}, although the snapshot is at index {} or later",
                      first.value, due.value);
 }

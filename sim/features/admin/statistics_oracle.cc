@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -42,7 +43,9 @@ bool shows_literal(std::string_view sql) {
   return false;
 }
 
-std::string problem_of(const sql::StatementStatistics& statistics) {
+// A transaction's figures appear when it ends, so they can include time from before a reset. The
+// writer's time is therefore compared with `uptime`, and not with the age of the figures.
+std::string problem_of(const sql::StatementStatistics& statistics, Duration uptime) {
   if (statistics.entries().size() > kDocumentedStatementsMax())
     return fmt::format("they have {} entries, but the limit is {}", statistics.entries().size(),
                        kDocumentedStatementsMax());
@@ -51,9 +54,9 @@ std::string problem_of(const sql::StatementStatistics& statistics) {
     if (shows_literal(entry.shape->text)) return "they show a value: " + entry.shape->text;
     writer_time += entry.figures.writer_time;
   }
-  if (writer_time <= statistics.age()) return "";
+  if (writer_time <= uptime) return "";
   return fmt::format("the writer was held for {} ns of {} ns", writer_time.count(),
-                     statistics.age().count());
+                     uptime.count());
 }
 
 void judge_statistics(World& world, const std::string& node, const std::string& problem) {
@@ -63,10 +66,32 @@ void judge_statistics(World& world, const std::string& node, const std::string& 
                             fmt::format("the statement statistics of {}: {}", node, problem));
 }
 
+// Knows for how long each node has kept statistics. It must exist before the first reset.
+class Uptimes {
+ public:
+  explicit Uptimes(World& world) {
+    for (std::size_t i = 0; i < world.size(); ++i)
+      if (const Machine& machine = world.machine(i); machine.running()) note_start(machine);
+    world.on_open.listen([this](const Machine& machine) { note_start(machine); });
+  }
+
+  [[nodiscard]] Duration of(const Machine& machine) const {
+    return machine.clock().now() - started_.at(machine.number());
+  }
+
+ private:
+  void note_start(const Machine& machine) {
+    started_[machine.number()] = machine.clock().now() - machine.node().statistics().age();
+  }
+
+  std::map<std::size_t, TimePoint> started_;
+};
+
 void inspect_statistics(World& world, std::size_t number) {
-  Machine& machine = world.machine(number);
-  if (machine.running())
-    judge_statistics(world, machine.name(), problem_of(machine.node().statistics()));
+  const Machine& machine = world.machine(number);
+  if (!machine.running()) return;
+  const Duration uptime = world.part<Uptimes>().of(machine);
+  judge_statistics(world, machine.name(), problem_of(machine.node().statistics(), uptime));
 }
 
 bool has_succeeded(const std::optional<api::Response>& response) {
@@ -207,6 +232,7 @@ class StatisticsDrill {
 }  // namespace
 
 void watch_statistics(World& world) {
+  world.part<Uptimes>();
   world.on_step.listen([&world, steps = std::uint64_t{0}](const Machine& machine) mutable {
     if (++steps % kStepsPerInspection == 0) inspect_statistics(world, machine.number());
   });
