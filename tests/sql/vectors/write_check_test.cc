@@ -172,8 +172,8 @@ TEST_F(VectorCheck, other_errors_have_the_same_effect_as_without_the_setting) {
       "CREATE TABLE child(doc REFERENCES docs DEFERRABLE INITIALLY DEFERRED)",
       "CREATE TABLE typed(n INT, text TEXT) STRICT",
       "INSERT INTO typed VALUES(1, '5'), (2, 'five')",
-      "CREATE TRIGGER t BEFORE INSERT ON docs WHEN new.id = 9 BEGIN "
-      "INSERT INTO typed VALUES(9, 'tried'); SELECT RAISE(FAIL, 'nine'); END"};
+      ("CREATE TRIGGER t BEFORE INSERT ON docs WHEN new.id = 9 BEGIN "
+       "INSERT INTO typed VALUES(9, 'tried'); SELECT RAISE(FAIL, 'nine'); END")};
   Rig off;
   Rig on;
   off.run(schema);
