@@ -75,7 +75,9 @@ class Uptimes {
     world.on_open.listen([this](const Machine& machine) { note_start(machine); });
   }
 
-  [[nodiscard]] Duration of(const Machine& machine) const {
+  [[nodiscard]] Duration of(const Machine& machine) {
+    // A run without a history does not report its starts.
+    if (!started_.contains(machine.number())) note_start(machine);
     return machine.clock().now() - started_.at(machine.number());
   }
 
