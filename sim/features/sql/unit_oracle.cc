@@ -68,6 +68,18 @@ bool is_query_only(const Unit& unit) {
       unit.setup, [](const hrana::Statement& each) { return each.sql == "PRAGMA query_only=1"; });
 }
 
+// Removes the descriptions and the counts of changes from the first `count` steps.
+Unit with_results_only(Unit unit, std::size_t count) {
+  for (std::size_t i = count; i-- > 0;) {
+    UnitStep& step = unit.steps[i];
+    if (step.is_described)
+      unit.steps.erase(unit.steps.begin() + static_cast<std::ptrdiff_t>(i));
+    else if (step.seen && step.seen->counters.size() > 1)
+      step.seen->counters.resize(1);
+  }
+  return unit;
+}
+
 class UnitOracle {
  public:
   UnitOracle(World& world, const Units& units, const StatementList& contents)
@@ -165,19 +177,17 @@ class UnitOracle {
     StreamRun run = run_steps(file, states_.staging, unit, count, observed);
     if (!run.unvalidated_step || unit.steps.size() == 1) return run;
     const std::size_t at = *run.unvalidated_step;
+    // The earlier steps have passed, but each may have run on yet another state.
+    const Unit probe = with_results_only(unit, at);
+    const std::size_t probed = at + 1 - (unit.steps.size() - probe.steps.size());
     for (std::size_t state = state_at(unit.oldest); state <= newest; ++state) {
-      if (!run_steps(states_.files[state], states_.staging, unit, at + 1, observed)
+      if (!run_steps(states_.files[state], states_.staging, probe, probed, observed)
                .difference.empty())
         continue;
       static_assert(excluded("descriptions and counts of changes before a repeat"));
-      Unit rest = unit;
-      if (rest.steps[at].is_described) {
-        rest.steps.erase(rest.steps.begin() + static_cast<std::ptrdiff_t>(at));
-        --count;
-      } else {
-        rest.steps[at].seen.value().counters.resize(1);
-      }
-      return run_on_writer(file, newest, rest, count, observed);
+      const Unit rest = with_results_only(unit, at + 1);
+      return run_on_writer(file, newest, rest, count - (unit.steps.size() - rest.steps.size()),
+                           observed);
     }
     return run;
   }
