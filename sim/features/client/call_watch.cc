@@ -58,6 +58,7 @@ void CallWatch::note_response(const client::Request& request, const client::Answ
   if (has_key) call_.has_full_disk = code == "SQLITE_FULL";
   call_.has_bare_replay |= header_in(answer.headers, "x-lockstep-replayed") == "true" &&
                            answer.body.starts_with(R"({"baton":null)");
+  call_.has_other_cluster |= code == "WRONG_CLUSTER";
   call_.has_expired_key |= header_in(answer.headers, "x-lockstep-reason") == "key-expired";
   if (call_.first_trouble) note_calm(has_key);
 }
@@ -92,7 +93,8 @@ std::string CallWatch::objection_to_unknown(std::string_view message, Duration t
   if (!call_.first_trouble) return "every request got a response without a failure of the cluster";
   if (call_.was_settled) return "the last response to its key was a success";
   // The manual lets a key be forgotten when it expires, and with its cluster.
-  const bool is_replaced = world_.seen(Sign::recovered) > 0 && message.contains("was replaced by");
+  const bool is_replaced = (world_.seen(Sign::recovered) > 0 || call_.has_other_cluster) &&
+                           message.contains("was replaced by");
   if ((call_.has_expired_key || is_replaced) &&
       excluded("unknown outcomes of keys that may be forgotten"))
     return "";

@@ -45,6 +45,7 @@ class CallWatch {
     bool has_expired_key = false;
     bool has_full_disk = false;  // The last response to a key was SQLITE_FULL.
     bool has_bare_replay = false;
+    bool has_other_cluster = false;  // A node has responded with WRONG_CLUSTER.
   };
 
   void note_trouble();
