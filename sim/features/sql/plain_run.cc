@@ -149,7 +149,7 @@ StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const
     bool is_unvalidated = step.is_described;
     if (step.seen && run.difference.empty()) {
       run.difference = compare_counters(session, unit, step, has_reset_changes);
-      is_unvalidated = step.seen->counters.size() > 1;
+      is_unvalidated = step.seen->counters.size() > 1 || step.seen->has_failed();
     }
     if (is_unvalidated && !run.difference.empty())
       run.unvalidated_step = static_cast<std::size_t>(&step - unit.steps.data());

@@ -15,7 +15,8 @@ namespace lockstep::sim::generated {
 
 struct StreamRun {
   std::string difference;  // How the results differ from the client's, or "".
-  // The step that differs, if that is a description or only its counts of changes differ.
+  // The step that differs, if that is a description, or only its counts of changes differ, or it
+  // has failed and only its counters differ.
   std::optional<std::size_t> unvalidated_step;
   bool has_failed = false;
   std::string file;

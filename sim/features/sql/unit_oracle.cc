@@ -68,12 +68,15 @@ bool is_query_only(const Unit& unit) {
       unit.setup, [](const hrana::Statement& each) { return each.sql == "PRAGMA query_only=1"; });
 }
 
-// Removes the descriptions and the counts of changes from the first `count` steps.
+// Removes the descriptions, the counts of changes and the rowids of failures from the first `count`
+// steps.
 Unit with_results_only(Unit unit, std::size_t count) {
   for (std::size_t i = count; i-- > 0;) {
     UnitStep& step = unit.steps[i];
     if (step.is_described)
       unit.steps.erase(unit.steps.begin() + static_cast<std::ptrdiff_t>(i));
+    else if (step.seen && step.seen->has_failed())
+      step.seen->counters.clear();
     else if (step.seen && step.seen->counters.size() > 1)
       step.seen->counters.resize(1);
   }
