@@ -4,6 +4,8 @@
 
 #include "sim/clients/final/healed_requests.h"
 #include "sim/clients/requests.h"
+#include "sim/features/changes/change_copy.h"
+#include "sim/features/changes/change_oracle.h"
 #include "sim/features/changes/gap_causes.h"
 #include "sim/features/undo/commit_undo.h"
 #include "sim/oracles/integrity.h"
@@ -69,6 +71,33 @@ TEST_F(Excuses, an_io_error_at_a_start_needs_a_fault_during_that_start) {
   ASSERT_TRUE(converge(*world, seconds(30))) << violation();
   fail_start();
   EXPECT_EQ(violation(), "node failed to start: n3: bad descriptor");
+}
+
+// Boost.JSON 1.81 reads the first of these neighbouring doubles as the second.
+TEST_F(Excuses, the_feed_oracle_tells_reals_apart_that_differ_in_the_last_bit) {
+  const auto event = [](const std::string& real) {
+    return R"({"op":"INSERT","table":"t","new_row_id":1,"after":{"v":)" + real + "}}";
+  };
+  const std::string real = "3697.7706298828125";
+  const std::string next = "3697.770629882813";
+  SqliteFile file;
+  ASSERT_TRUE(file.run("CREATE TABLE t(v)"));
+  ChangeCopy right(file.bytes());
+  ChangeCopy wrong(file.bytes());
+  ASSERT_EQ(right.apply(event(real)) + wrong.apply(event(next)), "");
+  ASSERT_TRUE(file.run("INSERT INTO t VALUES(30292137 / 8192.0)"));
+  EXPECT_EQ(right.difference_from(file.bytes()), "");
+  EXPECT_NE(wrong.difference_from(file.bytes()), "");
+
+  ChangeOracle oracle(world->violations(), Swarm::Changes{}.retention_bytes, {});
+  const auto read_feed = [&](const std::string& value) {
+    oracle.read(
+        world->now(), 0,
+        R"({"index":1,"events":[)" + event(value) + "]}\n" + R"({"index":1,"events":[]})" + "\n");
+    return violation();
+  };
+  EXPECT_EQ(read_feed(real), "");
+  EXPECT_TRUE(read_feed(next).contains("unlike in an earlier read")) << violation();
 }
 
 TEST_F(Excuses, the_undo_drill_reports_a_write_that_fails) {

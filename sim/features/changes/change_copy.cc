@@ -3,6 +3,9 @@
 #include <fmt/format.h>
 
 #include <boost/json.hpp>
+#include <boost/json/basic_parser_impl.hpp>
+#include <cstdint>
+#include <cstdlib>
 #include <deque>
 #include <map>
 #include <string_view>
@@ -19,6 +22,43 @@ namespace lockstep::sim {
 namespace {
 
 namespace json = boost::json;
+
+// Builds the value for parse_exactly(). The parser gets the whole text at once, so a number never
+// comes in parts.
+struct ExactValueBuilder {
+  using Text = json::string_view;
+  using Code = json::error_code;
+  // NOLINTBEGIN(readability-identifier-naming): Boost.JSON prescribes these names.
+  static constexpr std::size_t max_object_size = SIZE_MAX;
+  static constexpr std::size_t max_array_size = SIZE_MAX;
+  static constexpr std::size_t max_key_size = SIZE_MAX;
+  static constexpr std::size_t max_string_size = SIZE_MAX;
+  // NOLINTEND(readability-identifier-naming)
+
+  bool on_document_begin(Code&) { return stack.reset(), true; }
+  bool on_document_end(Code&) { return true; }
+  bool on_object_begin(Code&) { return true; }
+  bool on_object_end(std::size_t size, Code&) { return stack.push_object(size), true; }
+  bool on_array_begin(Code&) { return true; }
+  bool on_array_end(std::size_t size, Code&) { return stack.push_array(size), true; }
+  bool on_key_part(Text text, std::size_t, Code&) { return stack.push_chars(text), true; }
+  bool on_key(Text text, std::size_t, Code&) { return stack.push_key(text), true; }
+  bool on_string_part(Text text, std::size_t, Code&) { return stack.push_chars(text), true; }
+  bool on_string(Text text, std::size_t, Code&) { return stack.push_string(text), true; }
+  bool on_number_part(Text, Code&) { return true; }
+  bool on_int64(std::int64_t value, Text, Code&) { return stack.push_int64(value), true; }
+  bool on_uint64(std::uint64_t value, Text, Code&) { return stack.push_uint64(value), true; }
+  bool on_double(double, Text text, Code&) {
+    stack.push_double(std::strtod(std::string(text.data(), text.size()).c_str(), nullptr));
+    return true;
+  }
+  bool on_bool(bool value, Code&) { return stack.push_bool(value), true; }
+  bool on_null(Code&) { return stack.push_null(), true; }
+  bool on_comment_part(Text, Code&) { return true; }
+  bool on_comment(Text, Code&) { return true; }
+
+  json::value_stack stack;
+};
 
 // The feed has this in place of invalid UTF-8.
 constexpr std::string_view kReplacementCharacter = "\xef\xbf\xbd";
@@ -116,6 +156,14 @@ std::string rows_text(const sql::CommandResult& rows) {
 
 }  // namespace
 
+json::value parse_exactly(std::string_view text) {
+  json::basic_parser<ExactValueBuilder> parser(json::parse_options{});
+  json::error_code error;
+  const std::size_t parsed = parser.write_some(false, text.data(), text.size(), error);
+  CHECK(!error && parsed == text.size());
+  return parser.handler().stack.release();
+}
+
 // The events include what triggers did, so the copy has none.
 ChangeCopy::ChangeCopy(std::string file) : copy_(std::move(file)) {
   // A stream may have written its rows with this PRAGMA.
@@ -138,7 +186,7 @@ ChangeCopy::ChangeCopy(std::string file) : copy_(std::move(file)) {
 }
 
 std::string ChangeCopy::apply(const std::string& event_text) {
-  const json::object event = json::parse(event_text).as_object();
+  const json::object event = parse_exactly(event_text).as_object();
   const std::string op = text_member(event, "op");
   const std::string table = text_member(event, "table");
   const std::string sql = text_member(event, "sql");

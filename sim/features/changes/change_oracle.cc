@@ -42,7 +42,7 @@ std::string webhook_outline_of(const json::object& event, bool schema_events) {
 std::vector<json::object> lines_of(std::string_view body) {
   std::vector<json::object> lines;
   for (std::size_t end = body.find('\n'); end != std::string_view::npos; end = body.find('\n')) {
-    lines.push_back(json::parse({body.data(), end}).as_object());
+    lines.push_back(parse_exactly(body.substr(0, end)).as_object());
     body.remove_prefix(end + 1);
   }
   return lines;

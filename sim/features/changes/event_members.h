@@ -4,8 +4,17 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+
+namespace boost::json {
+class value;
+}  // namespace boost::json
 
 namespace lockstep::sim {
+
+// Like boost::json::parse(), but a real becomes the nearest double. Boost.JSON 1.81 can miss that
+// by one bit, as with 3697.7706298828125. Precondition: `text` is JSON.
+boost::json::value parse_exactly(std::string_view text);
 
 std::string text_member(const auto& object, const char* key) {
   const auto* const value = object.if_contains(key);
