@@ -127,6 +127,34 @@ std::vector<RotPlace> spare_end_mark_of(Machine& machine) {
   return {{.file = last.file, .offset = last.offset + length, .is_near_end = true}};
 }
 
+// Whether the last batch looks like a misplaced copy, and nothing after it shows where the log
+// ends. That takes four faults. Batches n - 1 and n are damaged, and a copy of n has replaced the
+// batch before the last, so replay resumes at that copy and finds the last batch out of sequence.
+// The end mark is damaged too.
+bool misplaced_batch_hides_log_end(Machine& machine) {
+  const auto are_adjacent = [](const StoredBatch& a, const StoredBatch& b) {
+    return a.file == b.file && a.offset + storage::batch_bytes(a.header) == b.offset;
+  };
+  const std::vector<StoredBatch> batches = stored_batches(machine.disk());
+  if (batches.size() < 2 || !spare_end_mark_of(machine).empty()) return false;
+  const StoredBatch& last = batches.back();
+  const StoredBatch& copy = batches[batches.size() - 2];
+  if (!are_adjacent(copy, last) || copy.header.number + 1 >= last.header.number) return false;
+  const std::uint64_t n = copy.header.number;
+  for (std::size_t i = 0; i + 2 < batches.size(); ++i) {
+    const StoredBatch& each = batches[i];
+    // Replay skips another copy of n that has replaced n - 1.
+    const bool is_skipped =
+        i > 0 && batches[i - 1].header.number + 2 == n && are_adjacent(batches[i - 1], each);
+    if (each.header.number == n && !is_skipped) return false;
+    if (each.header.number + 1 == n &&
+        storage::body_is_intact(each.header,
+                                readable_bytes(machine.disk(), each.file).substr(each.offset)))
+      return false;
+  }
+  return true;
+}
+
 // Each copy of a small state without which the other one still holds it.
 std::vector<RotPlace> spare_slots_of(Machine& machine) {
   std::vector<RotPlace> slots;
@@ -234,8 +262,9 @@ bool World::rot(std::size_t number, Rng& rng) {
   return true;
 }
 
-// Whether a machine that has rotted may refuse to start: it has lost both copies of its vote, or
-// its log lists no peer to repair from. Scenario tests do worse things to disks than rot() does.
+// Whether a machine that has rotted may refuse to start: it has lost both copies of its vote, its
+// log lists no peer to repair from, or a misplaced batch hides where its log ends. Scenario tests
+// do worse things to disks than rot() does.
 bool World::is_beyond_help(Machine& machine) const {
   if (!swarm_.asks_for_grounds) return true;
   SimDisk copy(Rng(1));
@@ -245,7 +274,8 @@ bool World::is_beyond_help(Machine& machine) const {
   const auto known = storage::known_members(copy);
   const auto is_peer = [&](const raft::Member& each) { return each.id.value != machine.name(); };
   const bool lost_peers = known && std::ranges::none_of(known->members, is_peer);
-  return (lost_vote || lost_peers) && excluded("nodes that cannot repair themselves");
+  return (lost_vote || lost_peers || misplaced_batch_hides_log_end(machine)) &&
+         excluded("nodes that cannot repair themselves");
 }
 
 // rot() spares the last batch if its end mark is lost, so the operator can safely run the `dd`

@@ -8,6 +8,7 @@
 #include "sim/features/changes/change_oracle.h"
 #include "sim/features/changes/gap_causes.h"
 #include "sim/features/undo/commit_undo.h"
+#include "sim/machine/disk/log_layout.h"
 #include "sim/oracles/integrity.h"
 #include "sim/oracles/sqlite_file.h"
 #include "tests/sim/support/drama.h"
@@ -71,6 +72,53 @@ TEST_F(Excuses, an_io_error_at_a_start_needs_a_fault_during_that_start) {
   ASSERT_TRUE(converge(*world, seconds(30))) << violation();
   fail_start();
   EXPECT_EQ(violation(), "node failed to start: n3: bad descriptor");
+}
+
+class MisplacedBatch : public Excuses {
+ protected:
+  // Stops n3, whose log ends with batch n + 2, and writes copies of n over n - 1 and n + 1. A
+  // snapshot covers all four batches.
+  void damage_log(bool damages_original, bool damages_end_mark) {
+    for (int value = 1; value <= 6; ++value) {
+      ASSERT_TRUE(write(*world->leader(), 1, value));
+      world->run_for(milliseconds(200));
+    }
+    world->machine(2).as_step([](node::Node& node) { node.snapshot(0, [](Result<bool>) {}); });
+    world->run_for(seconds(1));
+    world->crash(2, {}, std::nullopt);
+    world->expect_difference(2);
+    SimDisk& disk = world->machine(2).disk();
+    const std::vector<StoredBatch> log = stored_batches(disk);
+    ASSERT_GE(log.size(), 4u);
+    const auto from_end = [&log](std::size_t back) { return log[log.size() - 1 - back].offset; };
+    const std::string& file = log.back().file;
+    ASSERT_TRUE(disk.misplace(file, from_end(2), from_end(1)));
+    ASSERT_TRUE(disk.misplace(file, from_end(2), from_end(3)));
+    if (damages_original) disk.flip_bit(file, from_end(2) + 10, 0);
+    if (damages_end_mark) disk.flip_bit(file, from_end(0) + storage::kBlockBytes + 10, 0);
+  }
+  std::string violation_of_refusal() {
+    world->reopened(world->machine(2), fail(Errc::corrupt, "refused"));
+    return violation();
+  }
+};
+
+TEST_F(MisplacedBatch, that_hides_the_end_of_the_log_lets_the_node_refuse_to_start) {
+  damage_log(true, true);
+  world->start_machine(2);
+  EXPECT_EQ(violation(), "");
+  EXPECT_TRUE(stored_batches(world->machine(2).disk()).empty()) << "the disk must be replaced";
+  EXPECT_TRUE(converge(*world, seconds(60))) << violation();
+}
+
+TEST_F(MisplacedBatch, explains_no_refusal_while_the_end_mark_is_intact) {
+  damage_log(true, false);
+  EXPECT_EQ(violation_of_refusal(), "node failed to start: n3: refused");
+}
+
+TEST_F(MisplacedBatch, explains_no_refusal_while_its_original_is_intact) {
+  damage_log(false, true);
+  EXPECT_EQ(violation_of_refusal(), "node failed to start: n3: refused");
 }
 
 // Boost.JSON 1.81 reads the first of these neighbouring doubles as the second.
