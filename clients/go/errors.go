@@ -36,6 +36,7 @@ const (
 	codeConflict     = "SQLITE_BUSY_SNAPSHOT"
 	codeExpired      = "STREAM_EXPIRED"
 	codeInvalid      = "INVALID_REQUEST"
+	codeKeyReused    = "IDEMPOTENCY_KEY_REUSED"
 	codePartly       = "PARTLY_EXECUTED"
 	codeTimeout      = "TRANSACTION_TIMEOUT"
 	codeTooLarge     = "REQUEST_TOO_LARGE"

@@ -79,6 +79,9 @@ func (d *delivery) afterKeyExpiry(failure *Error) *Error {
 		Message: "the stream has expired, and its transaction had no effect; run it again (" + codeExpired + ")"}
 }
 
+// forgetKey makes the next attempt the first of a new key. No attempt with the old one may be able to commit.
+func (d *delivery) forgetKey() { d.key, d.mayHaveRun, d.mayHaveCommitted = "", false, false }
+
 // useUpKey commits an empty transaction with the key. An earlier attempt may still be under way, and
 // must not commit after the client has been told an error or has sent another request in its place.
 func (s *stream) useUpKey(ctx context.Context, key string) *Error {
@@ -97,7 +100,7 @@ func (s *stream) useUpKey(ctx context.Context, key string) *Error {
 		}
 	}
 	own.abandon(true)
-	if failure.Code == "IDEMPOTENCY_KEY_REUSED" {
+	if failure.Code == codeKeyReused {
 		return newError(codeUnavailable, "the response to an earlier attempt is stored, and has not been fetched")
 	}
 	return failure

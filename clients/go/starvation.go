@@ -74,7 +74,7 @@ func (s *stream) lockIfStarving(ctx context.Context, d *delivery) {
 	if d.mayHaveCommitted && s.useUpKey(ctx, d.key) != nil {
 		return
 	}
-	d.key, d.mayHaveRun, d.mayHaveCommitted = "", false, false
+	d.forgetKey()
 	d.statements = beginningExclusively(d.statements)
 	d.body = appendRequests(nil, d.statements, d.wantsRows)
 }

@@ -84,6 +84,12 @@ func (s *stream) deliver(ctx context.Context, d *delivery) (reply, error) {
 	for {
 		answer, failure := s.attempt(ctx, d)
 		switch {
+		case failure != nil && failure.Code == codeKeyReused && d.mayHaveCommitted && !d.continues:
+			// The response to useUpKey was lost. Its stored success proves that the request has not committed.
+			if failure = s.useUpKey(ctx, d.key); failure == nil {
+				d.forgetKey()
+				continue
+			}
 		case failure != nil:
 		case !s.settle(d, &answer):
 			failure = answer.err

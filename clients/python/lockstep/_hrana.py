@@ -22,6 +22,7 @@ UNSETTLED_CODES = ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY")
 REPLACED = "CLUSTER_REPLACED"
 # This reason says that the server may have dropped the request's key, and so has run nothing.
 _KEY_EXPIRED = "key-expired"
+_KEY_REUSED = "IDEMPOTENCY_KEY_REUSED"
 _scan_json = json.JSONDecoder().raw_decode
 _CODES_OF_LOSS = ("STREAM_EXPIRED", "BATON_REUSED")
 _EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
@@ -248,6 +249,7 @@ class Call:
                 return Reply("UNAVAILABLE", reply.message)
         key = self._make_key()
         is_in_doubt = False
+        failure: Reply | None = None  # The request's last error of its own.
         while True:
             reply = self.attempt(request, key)
             code = reply.code
@@ -266,8 +268,11 @@ class Call:
             elif reply.has_run or code not in ("UNAVAILABLE", "SQLITE_BUSY"):
                 # Only one attempt can run on the stream of a transaction.
                 has_used_baton = in_transaction and reply.has_run and code not in TRANSIENT_CODES
-                if not is_in_doubt or has_used_baton or self._revoke(key, reply):
-                    return reply
+                # An earlier _revoke() whose response was lost may have taken the key.
+                if failure is None or code != _KEY_REUSED:
+                    failure = reply
+                if not is_in_doubt or has_used_baton or self._revoke(key, failure):
+                    return failure
             if not self.backoff.wait():
                 if is_in_doubt and is_cancelled():
                     self._settle(key)
@@ -288,7 +293,7 @@ class Call:
         """
         reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
         if reply.reason == _KEY_EXPIRED or (
-                reply.code and reply.code not in TRANSIENT_CODES | {"IDEMPOTENCY_KEY_REUSED"}):
+                reply.code and reply.code not in TRANSIENT_CODES | {_KEY_REUSED}):
             raise self._unknown(failure)
         return not reply.code
 
