@@ -39,6 +39,8 @@ TEST(ShownValues, are_sql_literals_in_arguments_and_results) {
         {R"({"type":"integer","value":"-9223372036854775808"})", "-9223372036854775808"},
         {R"({"type":"float","value":5})", "5.0"},
         {R"({"type":"float","value":0.30000000000000004})", "0.30000000000000004"},
+        {R"({"type":"float","value":1e+02})", "100.0"},
+        {R"({"type":"float","value":1.25E1})", "12.5"},
         {R"({"type":"float","value":-1e999})", "-1e999"},
         {R"({"type":"text","value":"5"})", "'5'"},
         {R"({"type":"text","value":""})", "''"},

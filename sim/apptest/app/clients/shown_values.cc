@@ -6,7 +6,7 @@
 #include <boost/json/parse.hpp>
 #include <boost/json/value.hpp>
 #include <cmath>
-#include <utility>
+#include <cstdlib>
 #include <variant>
 #include <vector>
 
@@ -23,9 +23,18 @@ constexpr std::size_t kRowBytesShown = 40;
 constexpr std::size_t kBlobBytesShown = 8;
 constexpr char kNoRows[] = "no rows";
 
-std::string real_literal(std::string number) {
-  if (number.find_first_of(".eE") == std::string::npos) number += ".0";
-  return number;
+std::string real_literal(double number) {
+  if (std::isinf(number)) return number < 0 ? "-1e999" : "1e999";
+  std::string literal = fmt::format("{}", number);
+  if (literal.find_first_of(".e") == std::string::npos) literal += ".0";
+  return literal;
+}
+
+// Clients spell numbers differently: the SQLite library sends 100.0 as 1e+02.
+std::string real_literal(const std::string& json) {
+  char* end = nullptr;
+  const double number = std::strtod(json.c_str(), &end);
+  return json.empty() || *end != '\0' ? json : real_literal(number);
 }
 
 // A longer text is cut anyway.
@@ -46,10 +55,7 @@ std::string blob_literal(std::string_view bytes) {
 struct SqlLiteral {
   std::string operator()(wire::Null /*null*/) const { return "NULL"; }
   std::string operator()(std::int64_t number) const { return std::to_string(number); }
-  std::string operator()(double number) const {
-    if (std::isinf(number)) return number < 0 ? "-1e999" : "1e999";
-    return real_literal(fmt::format("{}", number));
-  }
+  std::string operator()(double number) const { return real_literal(number); }
   std::string operator()(std::string_view text) const { return text_literal(text); }
   std::string operator()(wire::BlobBytes blob) const { return blob_literal(blob.bytes); }
 };
@@ -74,9 +80,9 @@ std::string hrana_literal(std::string_view value) {
     return type == "text" ? fmt::format("CAST({} AS TEXT)", blob_literal(*bytes))
                           : blob_literal(*bytes);
   }
-  std::string content = decoded_json(json_member(value, "value"));
+  const std::string content = decoded_json(json_member(value, "value"));
   if (type == "text") return text_literal(content);
-  return type == "float" ? real_literal(std::move(content)) : content;
+  return type == "float" ? real_literal(content) : content;
 }
 
 void add_to_list(std::string& list, std::string_view item) {
