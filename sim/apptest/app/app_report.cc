@@ -132,8 +132,9 @@ void add_race(Session& session, const Journal& journal, Race& race, std::size_t 
   if (run.race_lines.empty()) run.race_lines = race_lines(journal, race);
 }
 
-void add_races(Session& session, const Journal& journal, Advice& advice, AppRun& run) {
-  Races races = find_races(journal, session.commits().history().comparison());
+void add_races(Session& session, const Journal& journal, RaceSearch search, Advice& advice,
+               AppRun& run) {
+  Races races = find_races(journal, session.commits().history().comparison(), search);
   if (auto& race = races.stale_write) {
     // A pause is the cause of the race that follows it.
     const bool has_pause =
@@ -149,7 +150,9 @@ void add_races(Session& session, const Journal& journal, Advice& advice, AppRun&
 }
 
 void add_split_read(Session& session, const Journal& journal, Advice& advice, AppRun& run) {
-  auto race = find_split_read(journal, session.commits().history().comparison());
+  const CommitHistory& history = session.commits().history();
+  auto race = find_split_read(journal, history.comparison());
+  if (!race) race = find_split_read(journal, history.comparison(), RaceSearch::all_commits);
   if (!race) return;
   add_race(session, journal, *race, advice.sentences.size(), advice, run);
   run.split_read = RaceReport{
@@ -165,10 +168,11 @@ void explain_requests(Session& session, const Journal& journal, AppRun& run) {
     advice.sentences.push_back(duplicate->advice);
     advice.requests.insert(duplicate->request);
   }
-  add_races(session, journal, advice, run);
+  add_races(session, journal, RaceSearch::named_tables, advice, run);
   if (advice.sentences.empty()) {
     add_possible_causes(journal, advice);
-    add_split_read(session, journal, advice, run);
+    add_races(session, journal, RaceSearch::all_commits, advice, run);
+    if (run.race_lines.empty()) add_split_read(session, journal, advice, run);
   }
   // Without other advice, the two columns say more than the list of requests.
   if (run.race_lines.empty() || advice.sentences.size() > 1)

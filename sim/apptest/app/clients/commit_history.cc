@@ -83,7 +83,7 @@ class CommitHistory::Replay {
                                                std::uint64_t index) {
     std::optional<RequestStatement> found;
     if (!stop_before(index)) return found;
-    copy_->try_out([&](PlainSqlite& database) {
+    const auto search = [&](PlainSqlite& database) {
       const ReadCells before = run_queries(database, read);
       for (const RequestStatement& write :
            writes.first(std::min(writes.size(), kComparedReadsMax))) {
@@ -91,6 +91,15 @@ class CommitHistory::Replay {
         run_again(database, write);
         if (run_queries(database, read) != before) found = write;
       }
+    };
+    copy_->try_out(search);
+    if (found) return found;
+    // The journal does not say whether the writer had foreign keys, whose actions change rows too.
+    copy_->try_out([&search](PlainSqlite& database) {
+      wire::Statement enable{};
+      enable.sql = "PRAGMA foreign_keys = ON";
+      database.read(enable);
+      search(database);
     });
     return found;
   }

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <cstddef>
 #include <deque>
+#include <functional>
 #include <map>
 #include <ranges>
+#include <string_view>
 #include <utility>
 
 #include "api/hrana/baton.h"
@@ -46,6 +48,11 @@ bool may_share_transaction(const RequestRecord& read, const RequestRecord& write
          (write.transaction == 0 || read.transaction == write.transaction);
 }
 
+// A commit that names none of the read's tables counts only if the comparison confirms it.
+bool counts_as_change(RowsChanged answer, bool names_table) {
+  return answer == RowsChanged::yes || (answer == RowsChanged::unknown && names_table);
+}
+
 void note_write(const RequestRecord& write, OpenReads& reads, std::optional<Race>& best) {
   for (Race& race : reads) {
     if (race.other == nullptr || may_share_transaction(*race.first, write)) continue;
@@ -79,13 +86,13 @@ void note_request(const RequestRecord& request, OpenReads& reads, Races& found) 
 }
 
 void note_commit(const RequestRecord& change, std::map<ClientId, OpenReads>& clients,
-                 const RowComparison& compare, Races& found) {
+                 const RowComparison& compare, RaceSearch search, Races& found) {
   std::vector<Race*> candidates;
   std::vector<const RequestRecord*> requests;
   for (auto& [client, reads] : clients) {
     for (Race& race : reads) {
       if (client == change.client || race.other != nullptr ||
-          !change.published.contains(race.table))
+          (search == RaceSearch::named_tables && !change.published.contains(race.table)))
         continue;
       candidates.push_back(&race);
       requests.push_back(race.first);
@@ -94,9 +101,11 @@ void note_commit(const RequestRecord& change, std::map<ClientId, OpenReads>& cli
   if (candidates.empty()) return;
   const std::vector<RowsChanged> answers = compare(requests, change.committed_at);
   for (std::size_t i = 0; i < candidates.size(); ++i) {
-    if (answers[i] == RowsChanged::no) continue;
     Race& race = *candidates[i];
+    const bool names_table = change.published.contains(race.table);
+    if (!counts_as_change(answers[i], names_table)) continue;
     race.other = &change;
+    race.is_indirect = !names_table;
     race.is_about_rows = answers[i] == RowsChanged::yes;
     if (overtakes(change, *race.first)) found.late_response = race;
   }
@@ -185,7 +194,8 @@ struct Reader {
 // The reads whose results the commit has or may have changed, by their IDs.
 std::map<std::uint64_t, RowsChanged> changed_reads(const RequestRecord& change,
                                                    const std::map<ClientId, Reader>& readers,
-                                                   const RowComparison& compare) {
+                                                   const RowComparison& compare,
+                                                   RaceSearch search) {
   Requests reads;
   for (const auto& [client, reader] : readers) {
     const Requests next = reader.next_reads();
@@ -194,20 +204,23 @@ std::map<std::uint64_t, RowsChanged> changed_reads(const RequestRecord& change,
       if (race.other == nullptr) reads.push_back(race.first);
     reads.insert(reads.end(), next.begin(), next.end());
   }
-  std::erase_if(reads, [&change](const RequestRecord* read) {
-    return !common_table(read->access.reads, change.published);
-  });
+  const auto names_table = [&change](const RequestRecord* read) {
+    return common_table(read->access.reads, change.published).has_value();
+  };
+  if (search == RaceSearch::named_tables) std::erase_if(reads, std::not_fn(names_table));
   std::map<std::uint64_t, RowsChanged> changed;
   if (reads.empty()) return changed;
   const std::vector<RowsChanged> answers = compare(reads, change.committed_at);
   for (std::size_t i = 0; i < reads.size(); ++i)
-    if (answers[i] != RowsChanged::no) changed.emplace(reads[i]->id, answers[i]);
+    if (counts_as_change(answers[i], names_table(reads[i])))
+      changed.emplace(reads[i]->id, answers[i]);
   return changed;
 }
 
 void note_split_reads(const RequestRecord& change, std::map<ClientId, Reader>& readers,
-                      const RowComparison& compare, std::optional<Race>& newest) {
-  const auto changed = changed_reads(change, readers, compare);
+                      const RowComparison& compare, RaceSearch search,
+                      std::optional<Race>& newest) {
+  const auto changed = changed_reads(change, readers, compare, search);
   for (Reader& reader : readers | std::views::values) {
     const Requests next = reader.next_reads();
     const auto second = std::ranges::find_if(
@@ -215,7 +228,9 @@ void note_split_reads(const RequestRecord& change, std::map<ClientId, Reader>& r
     for (Race& race : reader.earlier) {
       if (const auto own = changed.find(race.first->id); own != changed.end()) {
         race.other = &change;
-        race.table = common_table(race.first->access.reads, change.published).value();
+        const auto named = common_table(race.first->access.reads, change.published);
+        race.table = named.value_or(*race.first->access.reads.begin());
+        race.is_indirect = !named;
         race.is_about_rows = own->second == RowsChanged::yes;
       }
       if (race.other == nullptr || second == next.end()) continue;
@@ -223,6 +238,25 @@ void note_split_reads(const RequestRecord& change, std::map<ClientId, Reader>& r
       newest->second_read = *second;
     }
   }
+}
+
+// The requests that changed rows in the transaction that `commit` ends, oldest first. The batons
+// link the requests of a transaction that has no ID.
+Requests writes_committed_by(const Journal& journal, const RequestRecord& commit) {
+  Requests writes;
+  std::string_view baton = commit.baton;
+  for (const RequestRecord& request : journal | std::views::reverse) {
+    if (request.id > commit.id) continue;
+    const bool is_linked =
+        api::hrana::was_issued_in_transaction(baton) && request.next_baton == baton;
+    if (is_linked) baton = request.baton;
+    if (request.changes_rows && request.place &&
+        (&request == &commit || is_linked ||
+         (request.transaction != 0 && request.transaction == commit.transaction)))
+      writes.push_back(&request);
+  }
+  std::ranges::reverse(writes);
+  return writes;
 }
 
 }  // namespace
@@ -236,20 +270,21 @@ bool is_in_transaction(const RequestRecord& request) {
   return request.transaction != 0 || api::hrana::was_issued_in_transaction(request.baton);
 }
 
-Races find_races(const Journal& journal, const RowComparison& compare) {
+Races find_races(const Journal& journal, const RowComparison& compare, RaceSearch search) {
   std::map<ClientId, OpenReads> clients;
   Races found;
   for (const RequestRecord* const each : in_order_of_effect(journal)) {
     const RequestRecord& request = *each;
     if (!can_race(request)) continue;
     note_request(request, clients[request.client], found);
-    if (request.committed_at > 0) note_commit(request, clients, compare, found);
+    if (request.committed_at > 0) note_commit(request, clients, compare, search, found);
   }
   if (!found.late_response) found.late_response = find_late_write(journal);
   return found;
 }
 
-std::optional<Race> find_split_read(const Journal& journal, const RowComparison& compare) {
+std::optional<Race> find_split_read(const Journal& journal, const RowComparison& compare,
+                                    RaceSearch search) {
   Requests requests = in_order_of_effect(journal);
   std::erase_if(requests, [](const RequestRecord* request) { return !can_race(*request); });
   std::map<ClientId, Reader> readers;
@@ -257,19 +292,14 @@ std::optional<Race> find_split_read(const Journal& journal, const RowComparison&
   std::optional<Race> newest;
   for (const RequestRecord* request : requests) {
     readers[request->client].pass(*request);
-    if (request->committed_at > 0) note_split_reads(*request, readers, compare, newest);
+    if (request->committed_at > 0) note_split_reads(*request, readers, compare, search, newest);
   }
   return newest;
 }
 
 void find_cause(const Journal& journal, const CommitHistory& history, Race& race) {
   if (!race.first->published.empty()) return;
-  Requests writes;
-  for (const RequestRecord& request : journal)
-    if (request.changes_rows && request.place && request.id <= race.other->id &&
-        (&request == race.other ||
-         (request.transaction != 0 && request.transaction == race.other->transaction)))
-      writes.push_back(&request);
+  const Requests writes = writes_committed_by(journal, *race.other);
   const std::vector<RequestStatement> statements = statements_of(writes);
   std::optional<RequestStatement> cause =
       history.first_change(*race.first, statements, race.other->committed_at);

@@ -4,6 +4,7 @@
 // kind, two reads of one client saw the states before and after another client's commit.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -22,6 +23,7 @@ struct Race {
   const RequestRecord* missed = nullptr;
   std::string table;
   bool is_about_rows = false;  // `other` is known to have changed the rows that `first` read.
+  bool is_indirect = false;    // `other` did so without naming `table`.
   // The write that changed what `first` read: `other`, or a request of the transaction that it
   // commits. If that request has several statements, `cause_sql` is the one that did it.
   const RequestRecord* cause = nullptr;
@@ -38,10 +40,16 @@ struct Races {
   std::optional<Race> late_response;
 };
 
-Races find_races(const Journal& journal, const RowComparison& compare);
+// Which commits are compared with a read: those that name one of its tables, or all. Only the
+// second sees through views, triggers and foreign keys, but it uses up the comparisons much sooner.
+enum class RaceSearch : std::uint8_t { named_tables, all_commits };
+
+Races find_races(const Journal& journal, const RowComparison& compare,
+                 RaceSearch search = RaceSearch::named_tables);
 // The newest race of the third kind. Correct programs have them too. The client wrote nothing
 // between the two reads, and repeated no earlier one.
-std::optional<Race> find_split_read(const Journal& journal, const RowComparison& compare);
+std::optional<Race> find_split_read(const Journal& journal, const RowComparison& compare,
+                                    RaceSearch search = RaceSearch::named_tables);
 // Fills in `cause`, unless `first` is a write. If `history` cannot tell which write it is, this
 // takes the first one to the race's table.
 void find_cause(const Journal& journal, const CommitHistory& history, Race& race);

@@ -52,9 +52,10 @@ std::string stale_read_text(const Race& race) {
   std::string change = request_name(*race.other);
   if (race.cause != nullptr && race.cause != race.other)
     change = fmt::format("{} and committed that in {}", request_name(*race.cause), change);
-  return fmt::format("Client {} read {} {} in {}, client {} changed {} in {}", race.first->client,
-                     race.is_about_rows ? "rows of" : "the table", race.table,
-                     request_name(*race.first), race.other->client,
+  std::string read = (race.is_about_rows ? "rows of " : "the table ") + race.table;
+  if (race.is_indirect) read = "rows";
+  return fmt::format("Client {} read {} in {}, client {} changed {} in {}", race.first->client,
+                     read, request_name(*race.first), race.other->client,
                      race.is_about_rows ? "them" : "it", change);
 }
 

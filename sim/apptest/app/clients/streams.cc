@@ -4,6 +4,8 @@
 #include <cstddef>
 #include <utility>
 
+#include "api/hrana/baton.h"
+
 namespace lockstep::sim {
 namespace {
 
@@ -29,7 +31,10 @@ void Streams::finish(RequestRecord& request) {
   Stream stream = open ? std::move(open.mapped()) : Stream{};
   if (request.changes_rows)
     stream.changed.insert(request.access.writes.begin(), request.access.writes.end());
-  if (stream.transaction == 0 || request.access.leaves_transaction == false) {
+  // Only the baton shows a transaction that began with SAVEPOINT, or whose request was sent again.
+  const bool is_open =
+      stream.transaction != 0 || api::hrana::was_issued_in_transaction(request.next_baton);
+  if (!is_open || request.access.leaves_transaction == false) {
     request.published = std::move(stream.changed);
     stream = {.client = stream.client, .last_request = stream.last_request};
   }
