@@ -129,6 +129,19 @@ TEST(Race, is_with_the_read_whose_rows_changed) {
   EXPECT_EQ(history.race(2).value().first->id, 1U);
 }
 
+TEST(Race, prefers_the_write_to_its_table_only_within_the_transaction) {
+  for (const bool commits_between : {false, true}) {
+    History history;
+    history.add(1, "SELECT n FROM t");
+    history.add(2, "UPDATE t SET n = 1");
+    const RequestRecord& first = history.add(1, "BEGIN; INSERT INTO u VALUES (1)");
+    history.add(1, "INSERT INTO u VALUES (2)");
+    if (commits_between) history.add(1, "COMMIT");
+    const RequestRecord& update = history.add(1, "UPDATE t SET n = 2");
+    EXPECT_EQ(history.race().value().write, commits_between ? &first : &update);
+  }
+}
+
 TEST(Race, includes_a_write_that_waited_for_the_other_commit) {
   History history;
   history.add(1, "SELECT n FROM t");

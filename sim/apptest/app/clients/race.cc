@@ -56,17 +56,24 @@ bool counts_as_change(RowsChanged answer, bool names_table) {
 void note_write(const RequestRecord& write, OpenReads& reads, std::optional<Race>& best) {
   for (Race& race : reads) {
     if (race.other == nullptr || may_share_transaction(*race.first, write)) continue;
+    if (race.write != nullptr && !write.access.writes.contains(race.table)) continue;
     race.write = &write;
     if (writes_its_table(race)) race.missed = nullptr;
     if (!best || writes_its_table(race) || !writes_its_table(*best)) best = race;
   }
-  // Later writes are taken to depend on later reads, once this one has used up a read.
+  // Later writes are taken to depend on later reads, once this one has used up a read. The
+  // exception is a write to the table that was read, later in the same transaction.
   std::erase_if(reads, [&write](const Race& race) {
-    return race.other != nullptr || write.access.writes.contains(race.table);
+    const bool may_follow =
+        race.write != nullptr && race.missed == nullptr && is_in_transaction(write);
+    return (race.other != nullptr && !may_follow) || write.access.writes.contains(race.table);
   });
 }
 
 void note_request(const RequestRecord& request, OpenReads& reads, Races& found) {
+  std::erase_if(reads, [&request](const Race& race) {
+    return race.write != nullptr && !may_share_transaction(*race.write, request);
+  });
   // A write that reads the table itself does not depend on an earlier read, and a client that reads
   // the table after a change is taken to have seen that change.
   std::erase_if(reads, [&request](const Race& race) {
