@@ -5,6 +5,8 @@
 #include <limits>
 #include <string>
 
+#include "base/bugs.h"
+
 namespace lockstep::api::hrana {
 namespace THIS_FILE {
 
@@ -48,6 +50,16 @@ TEST(HranaBaton, is_safe_in_a_url_and_shows_whether_a_transaction_is_open) {
   EXPECT_EQ(text.find_first_of("+/="), std::string::npos);
   EXPECT_TRUE(was_issued_in_transaction(text));
   EXPECT_FALSE(was_issued_in_transaction(encode_baton({}, "ann")));
+}
+
+TEST(HranaBaton, belongs_to_its_user_also_outside_a_transaction) {
+  const auto fits_another_user = [] {
+    return decode_baton(encode_baton({}, "ann"), "bob").has_value();
+  };
+  EXPECT_FALSE(fits_another_user());
+  switch_bug_on(bug_named("portable_baton_fits_any_user"));
+  EXPECT_TRUE(fits_another_user());
+  switch_bug_on(Bug::none);
 }
 
 TEST(HranaBaton, is_refused_for_another_user_and_after_any_change) {
