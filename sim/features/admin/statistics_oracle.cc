@@ -55,8 +55,7 @@ std::string problem_of(const sql::StatementStatistics& statistics, Duration upti
     writer_time += entry.figures.writer_time;
   }
   if (writer_time <= uptime) return "";
-  return fmt::format("the writer was held for {} ns of {} ns", writer_time.count(),
-                     uptime.count());
+  return fmt::format("the writer was held for {} ns of {} ns", writer_time.count(), uptime.count());
 }
 
 void judge_statistics(World& world, const std::string& node, const std::string& problem) {
