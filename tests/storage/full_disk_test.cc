@@ -80,6 +80,26 @@ TEST(FullDisk, an_append_that_needs_a_segment_is_tried_again) {
   full_at_every_point(bench, [&](Bench& b) { return b.log().append(write); }, wanted, 2);
 }
 
+TEST(FullDisk, a_new_segment_without_room_for_its_name_leaves_no_file) {
+  Bench bench;
+  fill(bench);
+  bench.disk().observe(
+      [&](std::string_view what, std::string_view name, std::uint64_t, std::string_view) {
+        if (what == "sync" && is_unfinished_segment(name))
+          bench.disk().set_full(true, {sim::Refusal::full_rename});
+      });
+  const auto write = appending({command(16, 2, std::string(20000, 'y'))});
+  const Status refused = bench.log().append(write);
+  bench.disk().observe({});
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code, Errc::no_space);
+  EXPECT_EQ(bench.disk().refusals()[static_cast<std::size_t>(sim::Refusal::full_rename)], 1U);
+  const auto names = *bench.disk().list();
+  for (const auto& name : names) EXPECT_FALSE(is_unfinished_segment(name)) << name;
+  bench.disk().set_full(false);
+  EXPECT_TRUE(bench.log().append(write));
+}
+
 TEST(FullDisk, a_truncation_is_tried_again) {
   Bench bench;
   fill(bench);

@@ -120,6 +120,11 @@ Result<Segment> create_segment(env::Disk& disk, SegmentRequest request, bool& re
   const auto renamed = disk.rename(unfinished, name);
   // Without room for the new name, all is as before.
   renaming = renamed || renamed.error().code != Errc::no_space;
+  // The next attempt may take a spare, and would then leave this file behind.
+  if (!renaming && is_unfinished_segment(unfinished)) {
+    segment.file.reset();
+    static_cast<void>(disk.remove(unfinished));
+  }
   TRY(renamed);
   if (!LOCKSTEP_BUG(segment_name_not_synced)) TRY(disk.sync_dir());
   return segment;
