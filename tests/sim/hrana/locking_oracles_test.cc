@@ -12,14 +12,14 @@
 namespace lockstep::sim {
 namespace THIS_FILE {
 
-// The first rule that `bug` violates in the seeds with Hrana clients in the default mode, or "".
+// The first rule that `bug` violates in the seeds with Hrana clients, or "". Concurrent mode has
+// locking transactions too.
 std::string first_locking_violation(Bug bug) {
   std::string rule;
   switch_bug_on(bug);
   for (std::uint64_t seed = 1, left = 60; left > 0 && rule.empty(); ++seed) {
     const Swarm swarm = draw_sweep_swarm(seed);
-    if (!swarm.hrana_clients || swarm.concurrent_transactions || swarm.switches_transaction_mode)
-      continue;
+    if (!swarm.hrana_clients) continue;
     --left;
     if (const auto violation = run_seed(seed, {}).violation) rule = violation->rule;
   }
