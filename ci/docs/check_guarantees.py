@@ -15,7 +15,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "tests/support"))
 from injected_bugs import ROOT, read_bugs  # noqa: E402
 
-PAGE = Path("docs/reference/guarantees.md")
+PAGE = Path("sim/guarantees.md")
 RULES = "sim/**/invariants.inc"
 MANUAL = ["docs/guide", "docs/operations"]
 # This page only explains messages, and promises nothing of its own.
