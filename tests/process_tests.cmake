@@ -62,6 +62,7 @@ lockstep_ci_test(docs.readme_and_api 5 ci/docs/run_examples.py --from-checkout R
                  docs/reference/http-api.md docs/guide/vectors.md)
 lockstep_ci_test(docs.point_in_time_recovery 5 ci/docs/run_examples.py docs/operations/point-in-time-recovery.md)
 lockstep_ci_test(docs.copies 5 ci/docs/run_examples.py docs/operations/copies.md)
+lockstep_ci_test(docs.several_clusters 5 ci/docs/run_examples.py docs/operations/several-clusters.md)
 lockstep_ci_test(docs.undo 5 ci/docs/run_examples.py docs/operations/undo.md)
 lockstep_ci_test(docs.tutorial 5 ci/docs/run_examples.py docs/tutorial.md)
 lockstep_ci_test(docs.tutorial_testing 5 ci/docs/run_examples.py docs/tutorial-testing.md)
