@@ -23,6 +23,7 @@ constexpr auto kBugRows = std::to_array<BugRow>({
 #include "base/bug_table/batching.inc"
 #include "base/bug_table/changes.inc"
 #include "base/bug_table/checkers.inc"
+#include "base/bug_table/claims.inc"
 #include "base/bug_table/client.inc"
 #include "base/bug_table/consensus.inc"
 #include "base/bug_table/membership.inc"

@@ -140,7 +140,7 @@ Node::State::State(env::Env env_in, NodeOptions options_in, Storage storage)
             applier, read_pool),
       forwarder(env, options.self, run_number(rng), storage.recovered.hard.term, consensus),
       step_server(env, options.streams, options.raft, nonce(rng, "owner"), consensus, proposer,
-                  std::bind_front(&Streams::on_aborted, &streams)),
+                  reads, std::bind_front(&Streams::on_aborted, &streams)),
       streams(env, options.streams, {options.secure_random, rng.derive("streams")},
               {options.self, nonce(rng, "owner"), consensus, applier, reads, read_pool, forwarder,
                step_server, step_link, [this] { return out_of_service(); },

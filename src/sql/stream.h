@@ -170,6 +170,7 @@ struct StreamWork {
   bool only_describes = false;
   bool is_read_only = false;         // The transaction refuses statements that write.
   bool has_quoting_pragmas = false;  // See StreamRead.
+  bool has_failure_digests = false;  // The cluster has wire::kFailureDigestVersion.
   // The stream keeps the executor even outside a transaction, so that more joins the same entry.
   bool keeps_writer = false;
   std::optional<Suspension> suspension = {};
@@ -180,12 +181,15 @@ struct StreamWork {
   // transaction, has not rolled one back, and has short outcomes, it stores those with the key and
   // commits, despite `keeps_writer` (sql/idempotency/stored_outcomes.h).
   std::optional<std::uint32_t> ends_request = {};
+  // If the job would then commit no page, it stores nothing and releases the executor instead.
+  bool may_commit_empty = false;
 };
 
 struct ExecutedStatement {
   StatementOutcome outcome = {};
   std::uint64_t digest = 0;
   GeneratedKeys keys = {};
+  bool uses_stamp = false;  // It has read the clock or drawn a random number.
 };
 
 // For the simulator's oracles: a stamped command that has run, and the rowids that it generated.
@@ -219,6 +223,7 @@ struct StreamProgress {
   std::optional<RowId> locked_row = {};     // The job was undone because of StreamWork::locked.
   std::optional<CommandResult> known = {};  // What the lookup of the key found.
   bool is_fenced = false;
+  bool is_empty_commit = false;  // See StreamWork::may_commit_empty.
   // Without the reads from a snapshot. A failed statement is listed only for a constraint error,
   // because OR FAIL keeps changes.
   std::vector<ObservedStatement> observed = {};

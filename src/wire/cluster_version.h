@@ -10,7 +10,7 @@
 // | 3       | frame format 10, session reads, batched stream writes, preferred leaders,    |
 // |         | the record of the last backup                                                |
 // | 4       | frame format 11, a stream's settings for double-quoted strings,              |
-// |         | the setting check_vectors                                                    |
+// |         | the setting check_vectors, claims, empty commits                             |
 //
 // To change a format: add a version, raise kReleaseVersions.max, keep the old encoder and decoder,
 // and choose the encoder by Consensus::cluster_version().
@@ -35,6 +35,14 @@ inline constexpr ClusterVersion kQuotingVersion = 4;
 // From this version on, the setting check_vectors exists. An earlier binary would ignore it as the
 // leader, and drop it at the next change of the settings.
 inline constexpr ClusterVersion kVectorCheckVersion = 4;
+// From this version on, leaders issue tickets. An earlier binary would ignore a claim, and queue it
+// behind the transaction that it claims.
+inline constexpr ClusterVersion kClaimsVersion = 4;
+// From this version on, a COMMIT that has changed nothing can do without an entry.
+inline constexpr ClusterVersion kEmptyCommitVersion = 4;
+// From this version on, the digest of a failed statement covers its counters. Leaders must agree on
+// that, because one compares the digests of another.
+inline constexpr ClusterVersion kFailureDigestVersion = 4;
 
 // The cluster versions at which a binary can be a member, both ends included.
 struct VersionRange {

@@ -199,6 +199,14 @@ void stamp_command(std::string& command, const Stamp& stamp) {
   overwrite(command, kWritesAt, stamp.room.writes_max);
 }
 
+std::optional<Stamp> stamp_of(std::string_view command) {
+  CHECK(command.size() >= kHeaderSize);
+  if (!has_long_seed(command)) return std::nullopt;
+  const auto word_at = [command](std::size_t at) { return Decoder(command.substr(at)).u64(); };
+  return Stamp{.now = {static_cast<std::int64_t>(word_at(kStampAt))},
+               .seed = {word_at(kSeedAt), word_at(command.size() - kSeedTrailerSize)}};
+}
+
 std::string_view first_sql_of(std::string_view bytes) {
   Decoder in(bytes);
   in.bytes(kHeaderSize);

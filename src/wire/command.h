@@ -141,6 +141,8 @@ struct Stamp {
 // Sets stamp, seed, settings and room. The first call appends 8 bytes, for which CommandWriter has
 // reserved space. Precondition: `command` came from CommandWriter.
 void stamp_command(std::string& command, const Stamp& stamp);
+// The time and the seed that stamp_command() has set, if it has been called.
+std::optional<Stamp> stamp_of(std::string_view command);
 // Overwrites the kind in place (a `query` that must go through the log becomes a `strong_read`).
 void set_command_kind(std::string& command, CommandKind kind);
 // Sets flag bit 6, with which the command shares its log entry with no other. Only the leader calls

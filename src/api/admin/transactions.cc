@@ -79,6 +79,18 @@ void write_suspensions(MetricsText& out, const node::StreamsStatus& status) {
               status.repeats);
 }
 
+void write_claims(MetricsText& out, const node::StreamsStatus& status) {
+  // In the order of node::ClaimResult.
+  constexpr auto kResults =
+      std::to_array<std::string_view>({"accepted", "stale", "owner_alive", "not_open"});
+  static_assert(kResults.size() == std::tuple_size_v<node::ClaimCounts>);
+  out.family("lockstep_transaction_claims_total", "counter",
+             "Claims of transactions whose node did not respond, as this node decided them as the "
+             "leader, by result: accepted, stale, owner_alive or not_open.");
+  for (std::size_t i = 0; i < kResults.size(); ++i)
+    out.sample(status.claims.at(i), {{"result", kResults.at(i)}});
+}
+
 void write_conflicts(MetricsText& out, const node::StreamsStatus& status) {
   out.family("lockstep_transaction_statement_conflicts", "gauge",
              "Conflicts of the five statements that have caused the most, by rank. "
@@ -146,7 +158,12 @@ void write_transactions(MetricsText& out, const node::StreamsStatus& status) {
              "the level that they got: session or linearizable. A transaction counts once.");
   out.sample(status.session_reads.session, {{"level", "session"}});
   out.sample(status.session_reads.linearizable, {{"level", "linearizable"}});
+  out.counter("lockstep_transaction_empty_commits_total",
+              "Transactions that had changed nothing, and that this node, as the leader, committed "
+              "without a log entry.",
+              status.empty_commits);
   write_suspensions(out, status);
+  write_claims(out, status);
   write_conflicts(out, status);
 }
 

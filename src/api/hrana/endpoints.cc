@@ -39,11 +39,17 @@ Endpoint endpoint_of(const Exchange& exchange) {
   return endpoint_at(exchange.destination->route->path);
 }
 
-Parsed parse_if_there_is_memory(const std::string& body, Endpoint endpoint) {
-  Parsed parsed;
-  if (if_there_is_memory([&] { parsed = parse_pipeline(body, endpoint); })) return parsed;
-  return std::unexpected(
-      failure(kUnavailable, "server busy: not enough memory to parse the request; retry later"));
+// The function may run on a worker.
+auto parser_for(const Exchange& exchange) {
+  return
+      [endpoint = endpoint_of(exchange),
+       has_claims = client_options_of(exchange.request).claims](const std::string& body) -> Parsed {
+        Parsed parsed;
+        if (if_there_is_memory([&] { parsed = parse_pipeline(body, endpoint, has_claims); }))
+          return parsed;
+        return std::unexpected(failure(
+            kUnavailable, "server busy: not enough memory to parse the request; retry later"));
+      };
 }
 
 Sessions& sessions_of(Context& context) {
@@ -82,7 +88,8 @@ node::StreamRequest request_of(const Exchange& exchange, const Pipeline& pipelin
           .may_write = access == nullptr || access->may(kWriteRule, exchange.user),
           .credentials = credentials_of(exchange),
           .is_relayed = is_relayed(exchange),
-          .read_session = exchange.read_session};
+          .read_session = exchange.read_session,
+          .claim = pipeline.claim};
 }
 
 // The lookup fences the baton's stream, so a request with this key that has not committed by now
@@ -160,7 +167,8 @@ bool start(Context& context, ExchangePtr exchange, node::StreamId stream, Pipeli
     refuse(*exchange, resolved.error());
     return false;
   }
-  if (baton) context.sessions->use_baton(stream, *baton, ends_transaction(pipeline));
+  if (baton && !pipeline.claim)
+    context.sessions->use_baton(stream, *baton, ends_transaction(pipeline));
   node::StreamRequest request = request_of(*exchange, pipeline);
   // The node that relayed the first request sends the later ones to the owner that the baton names.
   if (is_for_owner(*exchange)) request.is_relayed = context.sessions->is_relayed(stream);
@@ -188,6 +196,22 @@ void open_stream(Context& context, ExchangePtr exchange, Pipeline pipeline,
   sessions.add(*stream, exchange->user, is_relayed(*exchange));
   if (!start(context, std::move(exchange), *stream, std::move(pipeline), std::move(baton)))
     streams.close(*stream, "its first request was refused");
+}
+
+// A claim has the baton with which its transaction began. That is spent, and only gives the new
+// stream its PRAGMAs and counters.
+void open_claim(Context& context, ExchangePtr exchange, Pipeline pipeline) {
+  if (context.node.cluster_version() < wire::kClaimsVersion)
+    return refuse(*exchange, failure(kClaimRefused,
+                                     "claims need cluster version 4, and nothing has run; continue "
+                                     "with the transaction's baton"));
+  auto baton = pipeline.baton ? decode_baton(*pipeline.baton, exchange->user) : std::nullopt;
+  if (has_key(*exchange) || (pipeline.baton && (!baton || baton->owner || baton->in_transaction)))
+    return refuse(*exchange,
+                  failure(kClaimRefused,
+                          "a claim must have no Idempotency-Key, and no baton but one of a stream "
+                          "without a transaction, TEMP objects or stored SQL; nothing has run"));
+  open_stream(context, std::move(exchange), std::move(pipeline), std::move(baton));
 }
 
 Failure failure_of_spent(const Sessions::Spent& spent) {
@@ -267,13 +291,12 @@ bool belongs_to_leader(const Context& context, const Exchange& exchange) {
 }
 
 void parse_and_run(Context& context, ExchangePtr exchange) {
-  auto parse = [endpoint = endpoint_of(*exchange)](const std::string& body) {
-    return parse_if_there_is_memory(body, endpoint);
-  };
+  auto parse = parser_for(*exchange);
   with_body(context, std::move(exchange), parse, [&context](ExchangePtr asked, Parsed pipeline) {
     if (!pipeline) return refuse(*asked, pipeline.error());
     if (belongs_to_leader(context, *asked)) return pass_on(context, std::move(asked));
     asked->await_write();
+    if (pipeline->claim) return open_claim(context, std::move(asked), std::move(*pipeline));
     if (pipeline->baton) return continue_stream(context, std::move(asked), std::move(*pipeline));
     open_stream(context, std::move(asked), std::move(*pipeline), std::nullopt);
   });
@@ -343,9 +366,7 @@ void serve_pipeline(Context& context, ExchangePtr exchange) {
 }
 
 void answer_lost_reply(Context& context, ExchangePtr exchange, const Error& error) {
-  auto parse = [endpoint = endpoint_of(*exchange)](const std::string& body) {
-    return parse_if_there_is_memory(body, endpoint);
-  };
+  auto parse = parser_for(*exchange);
   const bool has_lost_leader = error.code == Errc::unknown;
   auto answer = [&context, has_lost_leader,
                  cause = has_lost_leader ? "the leader changed before it responded" : error.text](

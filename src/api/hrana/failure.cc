@@ -104,6 +104,8 @@ Failure failure_of(const node::StreamError& error) {
       return failure(kKeyReused, error.text);
     case Kind::repeated:
       return failure(kAlreadyCommitted, error.text);
+    case Kind::claim_refused:
+      return failure(kClaimRefused, error.text);
   }
   std::unreachable();
 }

@@ -27,6 +27,7 @@ inline constexpr Code kBusySnapshot{"SQLITE_BUSY_SNAPSHOT", 409};
 inline constexpr Code kTransactionTimeout{"TRANSACTION_TIMEOUT", 409};
 inline constexpr Code kTransactionAborted{"TRANSACTION_ABORTED", 409};
 inline constexpr Code kAlreadyCommitted{"ALREADY_COMMITTED", 409, Effect::executed};
+inline constexpr Code kClaimRefused{"CLAIM_REFUSED", 409};
 inline constexpr Code kWrongCluster{"WRONG_CLUSTER", 409};
 inline constexpr Code kRequestTooLarge{"REQUEST_TOO_LARGE", 413};
 inline constexpr Code kKeyReused{"IDEMPOTENCY_KEY_REUSED", 422};

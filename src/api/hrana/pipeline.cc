@@ -209,7 +209,8 @@ Status check_ends_transaction(const std::vector<Step>& steps) {
 
 class PipelineReader {
  public:
-  explicit PipelineReader(Endpoint endpoint) : pipeline_{.endpoint = endpoint} {
+  PipelineReader(Endpoint endpoint, bool has_claims)
+      : pipeline_{.endpoint = endpoint}, has_claims_(has_claims && endpoint == Endpoint::pipeline) {
     digest_.add(std::to_underlying(endpoint));
   }
 
@@ -232,6 +233,7 @@ class PipelineReader {
     } else {
       TRY_ASSIGN(const std::optional<Json> baton, optional_member(body, "baton", JsonType::string));
       if (baton && !baton->text().empty()) pipeline_.baton = baton->text();
+      TRY_ASSIGN(pipeline_.claim, read_kept(body, "claim", node::decode_ticket));
     }
     pipeline_.digest = digest_.value();
     return std::move(pipeline_);
@@ -245,6 +247,17 @@ class PipelineReader {
     return wrong("", fmt::format("exceeds the limit of {} {}", limit, what));
   }
   Status count_step() { return within(++steps_, kStepsMax(), "requests and steps in one body"); }
+
+  // Reads a text that the client has kept from an earlier response.
+  template <class T>
+  Result<std::optional<T>> read_kept(Json object, std::string_view name,
+                                     std::optional<T> (*decode)(std::string_view)) const {
+    if (!has_claims_) return std::optional<T>();
+    TRY_ASSIGN(const std::optional<Json> text, optional_member(object, name, JsonType::string));
+    const std::optional<T> value = text ? decode(text->text()) : std::nullopt;
+    if (text && !value) return wrong(name, "is malformed; send it as a response has given it");
+    return value;
+  }
 
   Status read_operation(Json request) {
     using enum Operation::Kind;
@@ -320,7 +333,10 @@ class PipelineReader {
     TRY_ASSIGN(const std::optional<Json> wants_rows,
                optional_member(statement, "want_rows", JsonType::boolean));
     step.wants_rows = !wants_rows || wants_rows->text() == "true";
-    return finish_step(step, text, writer);
+    TRY_ASSIGN(const auto stamp, read_kept(statement, "stamp", node::decode_stamp));
+    TRY(finish_step(step, text, writer));
+    if (stamp) wire::stamp_command(step.command, *stamp);
+    return {};
   }
 
   Status read_plain_step(Json statement, std::vector<Step>& steps) {
@@ -386,6 +402,7 @@ class PipelineReader {
   }
 
   Pipeline pipeline_;
+  const bool has_claims_;
   RunningHash digest_;
   std::size_t steps_ = 0;
   std::size_t conditions_ = 0;
@@ -429,10 +446,11 @@ std::string_view name_of(Operation::Kind kind) {
   return kOperationNames.at(std::to_underlying(kind));
 }
 
-std::expected<Pipeline, Failure> parse_pipeline(std::string_view body, Endpoint endpoint) {
+std::expected<Pipeline, Failure> parse_pipeline(std::string_view body, Endpoint endpoint,
+                                                bool has_claims) {
   const Result<JsonTree> tree = JsonTree::parse(body);
   if (!tree) return std::unexpected(failure(kInvalidRequest, "invalid JSON: " + tree.error().text));
-  PipelineReader reader(endpoint);
+  PipelineReader reader(endpoint, has_claims);
   Result<Pipeline> pipeline = reader.read(tree->root());
   if (pipeline) return std::move(*pipeline);
   const std::string& text = pipeline.error().text;
@@ -449,7 +467,9 @@ std::string with_sql(std::string_view command, std::string_view sql) {
   wire::CommandWriter writer = writer_of(sql);
   for (const wire::Parameter& parameter : decoded.statements.front().parameters)
     writer.parameter(parameter.name, parameter.value);
-  return writer.take();
+  std::string changed = writer.take();
+  if (const auto stamp = wire::stamp_of(command)) wire::stamp_command(changed, *stamp);
+  return changed;
 }
 
 }  // namespace lockstep::api::hrana

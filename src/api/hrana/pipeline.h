@@ -14,6 +14,7 @@
 
 #include "api/hrana/failure.h"
 #include "base/instruments.h"
+#include "node/stream/ticket.h"
 
 namespace lockstep::api::hrana {
 
@@ -86,6 +87,7 @@ struct Pipeline {
   Endpoint endpoint = Endpoint::pipeline;
   std::optional<std::string> baton = {};
   std::vector<Operation> operations = {};  // A cursor has one batch. Only the last may be `close`.
+  std::optional<node::Ticket> claim = {};
   bool uses_stored_sql = false;
   std::uint64_t digest = 0;  // Of the endpoint and the operations, however they were spelled.
 
@@ -95,7 +97,10 @@ struct Pipeline {
 };
 
 // The message of a failure names the member that is wrong, such as `requests[2].stmt.args[0]`.
-std::expected<Pipeline, Failure> parse_pipeline(std::string_view body, Endpoint endpoint);
+// The members `claim` and `stamp` are defined only for a client with the option `claims`. A stamp
+// becomes that of its statement's command.
+std::expected<Pipeline, Failure> parse_pipeline(std::string_view body, Endpoint endpoint,
+                                                bool has_claims = false);
 
 // A command without arguments.
 std::string command_of(std::string_view sql);

@@ -78,7 +78,10 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   }
 
   [[nodiscard]] node::StepOptions step_options() const {
-    return {.own_commit = options_.own_commit, .origins = options_.c_api};
+    return {.own_commit = options_.own_commit,
+            .origins = options_.c_api,
+            .tickets = options_.claims && pipeline_.endpoint == Endpoint::pipeline,
+            .empty_commit = options_.empty_commit};
   }
 
   // Goes on until an operation has to wait, or all are done.
@@ -153,6 +156,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       has_missed_write_ = has_missed_write_ || (lookup_ && looks_like_write(step()));
       body_.add_step(std::nullopt);
       steps_.push_back(StepOutcome::skipped);
+      ++statements_;
     }
     return false;
   }
@@ -256,6 +260,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   void on_reply(node::StatementReply reply) {
     using Kind = node::StreamError::Kind;
     has_run_ahead_ = streams_.has_run_ahead(stream_);
+    note_stamp();
     has_stored_outcomes_ = has_key_ && streams_.has_stored_outcomes(stream_);
     if (std::exchange(ends_transaction_, false) && !streams_.is_open(stream_))
       ended_while_closed_ = true;
@@ -292,6 +297,13 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       return std::move(*json);
     };
     work_then(context_, weight >= kOffloadBytes(), std::move(render), then(&PipelineRun::record));
+  }
+
+  void note_stamp() {
+    using enum Operation::Kind;
+    if (!options_.claims || (operation().kind != execute && operation().kind != batch)) return;
+    if (const auto stamp = streams_.last_stamp(stream_)) stamps_.emplace_back(statements_, *stamp);
+    ++statements_;
   }
 
   // In reply to a key, STREAM_EXPIRED says that no attempt has committed. This attempt cannot know.
@@ -368,6 +380,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (!must_look_up_key()) lookup_.reset();
     std::optional<std::string> baton;
     if (!pipeline_.closes()) baton = issue_baton();
+    std::string head = response_head(pipeline_.endpoint, baton);
+    if (options_.claims && keeps_stream_)
+      append_claim_members(head, streams_.ticket(stream_), stamps_);
     const bool is_long =
         body_.size() >= kOffloadBytes() || exchange_->request.body.size() >= kOffloadBytes();
     const bool needs_results = has_key_ && !has_stored_outcomes_;
@@ -375,7 +390,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     std::vector<Operation> operations =
         std::exchange(pipeline_.operations,
                       needs_results ? outline_of(pipeline_).operations : std::vector<Operation>());
-    auto join = [body = std::move(body_), head = response_head(pipeline_.endpoint, baton),
+    auto join = [body = std::move(body_), head = std::move(head),
                  operations = std::move(operations), needs_results]() mutable {
       Finished finished{.body = body.take(head), .results = {}};
       if (needs_results) finished.results = finished.body.substr(head.size());
@@ -451,6 +466,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   std::size_t next_ = 0;            // The index of the current operation.
   std::vector<StepOutcome> steps_;  // Those of the current batch that are done.
+  std::size_t statements_ = 0;      // See ShownStamps.
+  ShownStamps stamps_;
   std::shared_ptr<SequenceReader> sequence_;
   Predictor predictor_{options_.c_api};
   bool has_run_ahead_ = false;        // The next statement has run, because the last one succeeded.

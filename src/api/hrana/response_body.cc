@@ -45,6 +45,17 @@ std::string response_head(Endpoint endpoint, const std::optional<std::string>& b
   return head;
 }
 
+void append_claim_members(std::string& head, const std::optional<node::Ticket>& ticket,
+                          const ShownStamps& stamps) {
+  if (ticket) head.append(R"("ticket":")").append(node::encode_ticket(*ticket)).append("\",");
+  if (stamps.empty()) return;
+  head += R"("stamps":{)";
+  for (const auto& [position, stamp] : stamps)
+    head += fmt::format(R"("{}":"{}",)", position, node::encode_stamp(stamp));
+  head.back() = '}';
+  head += ',';
+}
+
 Response finished_response(std::string body) {
   std::int64_t status = 200;
   if (body.starts_with(kStatusMember))

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "api/hrana/failure.h"
@@ -19,6 +20,11 @@ using Rendered = std::expected<std::string, Failure>;
 
 // A response is the head followed by the results. Only the results are stored with a key.
 std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton);
+// What the head of a pipeline gains with the option `claims`. A stamp comes with the position of
+// its statement among those of the request's `execute` and `batch` operations.
+using ShownStamps = std::vector<std::pair<std::size_t, wire::Stamp>>;
+void append_claim_members(std::string& head, const std::optional<node::Ticket>& ticket,
+                          const ShownStamps& stamps);
 // The response with this head and results. Its status is 200, unless the statement of /v1/execute
 // has failed.
 Response finished_response(std::string body);

@@ -23,6 +23,8 @@ ClientOptions client_options_of(const Request& request) {
       options.resume |= word == "resume";
       options.c_api |= word == "c-api";
       options.stored_values |= word == "stored-values";
+      options.claims |= word == "claims";
+      options.empty_commit |= word == "empty-commit";
       options.own_commit |= word == "own-commit";
     }
   }

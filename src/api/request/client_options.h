@@ -21,6 +21,8 @@ struct ClientOptions {
   bool resume = false;         // A baton with a stored response.
   bool c_api = false;          // Extended result codes, counters and the origin of columns.
   bool stored_values = false;  // Values under /db/, without conversion by their declared type.
+  bool claims = false;         // Tickets and stamps, with which a transaction can be claimed.
+  bool empty_commit = false;   // Not a fact: a COMMIT that changes nothing need not store its key.
   bool own_commit = false;     // Not a fact: the write shares its commit with no other request.
 };
 

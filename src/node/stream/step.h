@@ -55,6 +55,8 @@ struct Step {
   // The commands are the rest of a chain (StreamRequest), after this many statements without rows
   // or changes. The step then commits with the key if it can, and no `end_request` follows.
   std::optional<std::uint32_t> ends_request = {};
+  // Only the first step of a transaction has one. It travels in a header (step_link.cc).
+  std::optional<Ticket> claim = {};
 
   [[nodiscard]] bool is_handover() const { return kind == Kind::handover; }
   [[nodiscard]] bool is_lookup() const { return kind == Kind::lookup; }
@@ -78,6 +80,7 @@ struct StepReply {
     wire::Stamp stamp = {};
     std::uint64_t digest = 0;
     sql::GeneratedKeys keys = {};
+    bool uses_stamp = false;  // It travels with `shows_stamps`.
   };
   Status status = Status::done;
   StreamError error = {};
@@ -95,6 +98,9 @@ struct StepReply {
   bool holds_writer = false;
   bool keys_are_reserved = false;
   LogIndex seen = {};
+  // These two are for StepOptions::tickets, and travel in headers (step_link.cc).
+  bool shows_stamps = false;  // The client gets the stamp of each statement that has used it.
+  std::optional<Ticket> ticket = {};
 
   // These two are for every status, and are not encoded (step_position.h).
   bool is_confirmed = false;  // An entry that follows all that the step has seen is committed.

@@ -53,7 +53,7 @@ void members(auto& io, Is<IdempotencyKey> auto& m) {
   io(m.key, m.digest);
 }
 void members(auto& io, Is<StreamError> auto& m) {
-  io.choice(m.kind, StreamError::Kind::repeated);
+  io.choice(m.kind, StreamError::Kind::claim_refused);
   io(m.text, m.sqlite_code, m.is_transient);
 }
 void members(auto& io, Is<Step> auto& m, auto& only_describes) {

@@ -1,7 +1,9 @@
 #include "node/stream/step_link.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "base/bugs.h"
 #include "base/instruments.h"
@@ -19,13 +21,19 @@ constexpr Tunable<Duration> kStepSilenceMax{"step_timeout", seconds(30)};
 constexpr unsigned kStepServed = 200;
 constexpr char kOwnCommitHeader[] = "own-commit";
 constexpr char kOriginsHeader[] = "origins";
+constexpr char kTicketsHeader[] = "tickets";
+constexpr char kEmptyCommitHeader[] = "empty-commit";
 constexpr char kStepReasonHeader[] = "reason";
+constexpr char kTicketHeader[] = "ticket";  // That of a step is its claim.
+constexpr char kStampsHeader[] = "stamps";  // It has a 1 for each statement that used its stamp.
 
 // The options travel in headers, because an earlier release ignores those that it does not know.
 void put_options(const StepOptions& options, wire::Forward& request) {
   if (options.own_commit) request.headers.emplace_back(kOwnCommitHeader, "");
   if (options.origins && !LOCKSTEP_BUG(forwarded_describe_lacks_origins))
     request.headers.emplace_back(kOriginsHeader, "");
+  if (options.tickets) request.headers.emplace_back(kTicketsHeader, "");
+  if (options.empty_commit) request.headers.emplace_back(kEmptyCommitHeader, "");
 }
 
 StepOptions options_in(const wire::Forward& request) {
@@ -33,15 +41,45 @@ StepOptions options_in(const wire::Forward& request) {
   for (const auto& [name, value] : request.headers) {
     options.own_commit |= name == kOwnCommitHeader;
     options.origins |= name == kOriginsHeader;
+    options.tickets |= name == kTicketsHeader;
+    options.empty_commit |= name == kEmptyCommitHeader;
   }
   return options;
 }
 
-// Returns nullopt for a step that is done, and for a leader of release 0.6.0 or earlier.
-std::optional<Reason> reason_in(const wire::ForwardReply& reply) {
-  for (const auto& [name, value] : reply.headers)
-    if (name == kStepReasonHeader) return reason_named(value);
+using StepHeaders = std::vector<std::pair<std::string, std::string>>;
+
+std::optional<Ticket> ticket_in(const StepHeaders& headers) {
+  for (const auto& [name, value] : headers)
+    if (name == kTicketHeader) return decode_ticket(value);
   return std::nullopt;
+}
+
+// The members of a reply that no receipt needs, and that an earlier release could not decode.
+StepHeaders headers_of(const StepReply& reply) {
+  StepHeaders headers;
+  if (reply.status != StepReply::Status::done)
+    headers.emplace_back(kStepReasonHeader, name_of(reply.error.reason));
+  if (reply.ticket) headers.emplace_back(kTicketHeader, encode_ticket(*reply.ticket));
+  if (reply.shows_stamps && std::ranges::any_of(reply.details, &StepReply::Details::uses_stamp)) {
+    std::string& marks = headers.emplace_back(kStampsHeader, "").second;
+    for (const StepReply::Details& details : reply.details) marks += details.uses_stamp ? '1' : '0';
+  }
+  return headers;
+}
+
+void read_headers(const StepHeaders& headers, StepReply& reply) {
+  // A leader of release 0.6.0 or earlier names no reason.
+  std::optional<Reason> reason;
+  for (const auto& [name, value] : headers) {
+    if (name == kStepReasonHeader) reason = reason_named(value);
+    if (name != kStampsHeader || value.size() != reply.details.size()) continue;
+    reply.shows_stamps = true;
+    for (std::size_t i = 0; i < value.size(); ++i) reply.details[i].uses_stamp = value[i] == '1';
+  }
+  if (reply.status != StepReply::Status::done)
+    reply.error.reason = reason ? *reason : reason_of_stream_text(reply.error.text);
+  reply.ticket = ticket_in(headers);
 }
 
 std::size_t bytes_of(const Step& step) {
@@ -77,13 +115,15 @@ void StepLink::send(Step step, Terms terms, StepFn done) {
         {.may_write = terms.may_write, .demand = std::move(terms.demand), .options = terms.options},
         with_position(consensus_, std::move(done)));
   const bool is_long = bytes_of(step) >= kLongStepBytes();
+  const std::optional<Ticket> claim = step.claim;
   convert(
       is_long, [step = std::move(step)] { return encode_step(step); },
-      [this, terms = std::move(terms), done = std::move(done)](std::string body) mutable {
+      [this, claim, terms = std::move(terms), done = std::move(done)](std::string body) mutable {
         wire::Forward request;
         request.kind = wire::ForwardKind::step;
         request.headers = std::move(terms.credentials);
         put_options(terms.options, request);
+        if (claim) request.headers.emplace_back(kTicketHeader, encode_ticket(*claim));
         request.body = std::move(body);
         forwarder_.attempt(std::move(request),
                            {.timeout = kStepSilenceMax(),
@@ -106,13 +146,13 @@ void StepLink::on_outcome(AttemptOutcome outcome, bool may_commit, StepFn done) 
   }
   std::string bytes;
   std::optional<Position> position;
-  std::optional<Reason> reason;
+  StepHeaders headers;
   if (auto* const reply = std::get_if<wire::ForwardReply>(&*outcome)) {
     // The leader's API has turned it away, for example for lack of memory.
     if (reply->status != kStepServed) return done(without_outcome(retry, std::move(reply->body)));
     bytes = std::move(reply->body);
     position = position_in(*reply);
-    reason = reason_in(*reply);
+    headers = std::move(reply->headers);
   } else if (auto& result = std::get<Committed>(*outcome).result) {
     bytes = std::move(*result);
     position = Position{.index = std::get<Committed>(*outcome).index, .is_current = true};
@@ -122,10 +162,10 @@ void StepLink::on_outcome(AttemptOutcome outcome, bool may_commit, StepFn done) 
   const bool is_long = bytes.size() >= kLongStepBytes();
   convert(
       is_long, [bytes = std::move(bytes)] { return decode_step_reply(bytes); },
-      [position, reason, then = std::move(done)](Result<StepReply> reply) mutable {
+      [position, headers = std::move(headers),
+       then = std::move(done)](Result<StepReply> reply) mutable {
         if (reply) reply->position = position;
-        if (reply && reply->status != StepReply::Status::done)
-          reply->error.reason = reason ? *reason : reason_of_stream_text(reply->error.text);
+        if (reply) read_headers(headers, *reply);
         then(reply ? std::move(*reply) : without_outcome(undecided, std::move(reply).error().text));
       });
 }
@@ -134,18 +174,14 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
                      std::move_only_function<void(wire::ForwardReply)> done) {
   StepFn respond = [this, done = std::move(done)](StepReply reply) mutable {
     const bool is_long = sql::is_long(reply.results) || reply.response.has_value();
-    const bool is_undecided = reply.status == StepReply::Status::undecided;
-    const std::optional<Position> position = reply.position;
-    std::optional<Reason> reason;
-    if (reply.status != StepReply::Status::done) reason = reply.error.reason;
+    wire::ForwardReply response;
+    response.status = reply.status == StepReply::Status::undecided ? wire::kUndecided : kStepServed;
+    put_position(reply.position, response);
+    for (auto& header : headers_of(reply)) response.headers.push_back(std::move(header));
     convert(
         is_long, [reply = std::move(reply)] { return encode_step_reply(reply); },
-        [is_undecided, position, reason, then = std::move(done)](std::string body) mutable {
-          wire::ForwardReply response;
-          response.status = is_undecided ? wire::kUndecided : kStepServed;
+        [response = std::move(response), then = std::move(done)](std::string body) mutable {
           response.body = std::move(body);
-          put_position(position, response);
-          if (reason) response.headers.emplace_back(kStepReasonHeader, name_of(*reason));
           then(std::move(response));
         });
   };
@@ -156,9 +192,11 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
   const bool is_long = request.body.size() >= kLongStepBytes();
   convert(
       is_long, [body = std::move(request.body)] { return decode_step(body); },
-      [this, terms = std::move(terms), respond = std::move(respond)](Result<Step> step) mutable {
+      [this, claim = ticket_in(request.headers), terms = std::move(terms),
+       respond = std::move(respond)](Result<Step> step) mutable {
         if (!step)
           return respond(without_outcome(StepReply::Status::failed, std::move(step).error().text));
+        if (step->continues == 0) step->claim = claim;
         server_.serve(std::move(*step), std::move(terms),
                       with_position(consensus_, std::move(respond)));
       });

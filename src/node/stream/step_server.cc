@@ -41,19 +41,21 @@ bool is_commit_command(const Blob& command) {
   return sql::transaction_control_of(sql_of(command)) == sql::TransactionControl::commit;
 }
 
-// An entry that is no longer in memory is taken to have changed the database.
 bool has_changes_after(const Consensus& consensus, LogIndex index) {
-  for (LogIndex at = index.next(); at <= consensus.core().last_index(); at = at.next()) {
-    const auto entries = consensus.cache().get(at, 1);
-    if (!entries) return true;
-    if (entries->front().kind != raft::EntryKind::pages) continue;
-    const auto pages = wire::decode_page_entry(entries->front().payload.view());
-    if (!pages || !pages->changes.empty()) return true;
-  }
+  for (LogIndex at = index.next(); at <= consensus.core().last_index(); at = at.next())
+    if (may_change_pages(consensus, at)) return true;
   return false;
 }
 
 }  // namespace
+
+bool may_change_pages(const Consensus& consensus, LogIndex at) {
+  const auto entries = consensus.cache().get(at, 1);
+  if (!entries) return true;
+  if (entries->front().kind != raft::EntryKind::pages) return false;
+  const auto pages = wire::decode_page_entry(entries->front().payload.view());
+  return !pages || !pages->changes.empty();
+}
 
 // A client's key comes from an HTTP header, so it has no line break.
 std::string fence_key(StreamId stream) {
@@ -61,13 +63,14 @@ std::string fence_key(StreamId stream) {
 }
 
 StepServer::StepServer(env::Env env, StreamOptions options, const raft::Options& raft,
-                       std::uint64_t self, Consensus& consensus, Proposer& proposer,
+                       std::uint64_t self, Consensus& consensus, Proposer& proposer, ReadGate& gate,
                        AbortedFn aborted)
     : env_(env),
       options_(std::move(options)),
       self_(self),
       consensus_(consensus),
       proposer_(proposer),
+      gate_(gate),
       aborted_(std::move(aborted)),
       takeover_(raft),
       sweeper_(env, kGuestSweepInterval, [this] { sweep(); }),
@@ -84,7 +87,9 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
   const bool is_outdated =
       terms.attempt && terms.attempt->term != term_ && !LOCKSTEP_BUG(attempt_term_ignored);
   if (!term_ || is_outdated) return turn_away(step_to_retry("the leader has changed"));
-  if (can_batch(step, terms)) return join_batch(std::move(step), std::move(terms), std::move(done));
+  reporters_.insert(step.owner);
+  if (!step.claim && can_batch(step, terms))
+    return join_batch(std::move(step), std::move(terms), std::move(done));
   heard_.insert_or_assign(step.owner, env_.clock.now());
   if (step.stream == frozen_) return turn_away(step_to_retry("leadership is being transferred"));
   std::unique_ptr<Guest>& slot = guests_[step.stream];
@@ -120,10 +125,10 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
                   .seen = admitted.seen});
   } else if (guest.holds_writer()) {
     run_step(guest);
-  } else if (takeover_.is_active() && admitted.continues != 0) {
+  } else if (takeover_.is_active() && (admitted.continues != 0 || admitted.claim)) {
     collected_.push_back(guest.id);
   } else if (!guest.hold) {
-    acquire(guest, false);
+    queue(guest, false);
   }
   check_takeover();
 }
@@ -170,7 +175,9 @@ void StepServer::adopt(Guest& guest, Step& step) {
       (step.continues == 0 || (takeover_.is_active() && step.reserved_in >= previous_term_.value) ||
        (guest.transaction && guest.transaction->keys_were_reserved));
   if (step.continues == 0) adopted.reads_valid_at = step.seen;
+  if (step.claim) adopted.claim = Claim{*step.claim};
   if (is_known) {
+    adopted.claim = guest.transaction->claim;
     adopted.times_valid_at = guest.transaction->times_valid_at;
   } else if (step.continues == 0 || (takeover_.is_active() && step.holds_writer)) {
     adopted.times_valid_at = consensus_.core().last_index();
@@ -190,6 +197,11 @@ void StepServer::adopt(Guest& guest, Step& step) {
     transaction.bytes += recorded_bytes(statement.command, statement.keys.size());
     keep_highest(transaction.highest, statement.keys);
   }
+}
+
+// This may destroy the guest.
+void StepServer::queue(Guest& guest, bool goes_first) {
+  guest.has_undecided_claim() ? queue_claim(guest) : acquire(guest, goes_first);
 }
 
 // A guest is not destroyed while it has a hold or a step, so the callbacks may refer to it.
@@ -236,7 +248,7 @@ void StepServer::on_granted(Guest& guest) {
     proposer_.stop(guest.hold->write_id, refusal_error(raft::Refusal::transferring));
     return;
   }
-  run_step(guest);
+  if (!guest.has_undecided_claim() || accept_claim(guest)) run_step(guest);
 }
 
 void StepServer::run_step(Guest& guest) {
@@ -260,6 +272,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
     work->statements.push_back({command, running.stamps.emplace_back(proposer_.next_stamp())});
   work->stamp = running.stamps.empty() ? proposer_.next_stamp() : running.stamps.front();
   if (!std::exchange(guest.hold->has_entered, true)) prepare_repeat(guest, *work);
+  use_claimed_stamps(guest, *work);
   // If it uses this leader's clock, its commit is more than a redone one.
   if (guest.hold->is_resumed &&
       (!transaction.times_valid_at || !std::ranges::all_of(step.commands, is_commit_command)))
@@ -269,6 +282,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   work->only_describes = step.kind == Step::Kind::describe;
   work->is_read_only = step.is_read_only;
   work->has_quoting_pragmas = consensus_.cluster_version() >= wire::kQuotingVersion;
+  work->has_failure_digests = consensus_.cluster_version() >= wire::kFailureDigestVersion;
   work->expects_transaction = step.expects_transaction;
   work->keeps_writer = step.is_handover() || (step.key && !step.commands.empty());
   work->is_observed = options_.observer != nullptr;
@@ -285,6 +299,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   work->stores_fence = step.is_lookup() && fenced != 0;
   if (step.response) work->remember = sql::response_to_store(std::move(*step.response));
   work->ends_request = step.ends_request;
+  work->may_commit_empty = may_commit_empty(guest);
   return work;
 }
 
@@ -338,7 +353,7 @@ void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
   if (answer && guest.running->wait && !guest.running->has_started && guest.transaction)
     return add_row_waiter(guest);
   if (hold.is_given_up && !guest.running->has_started && guest.transaction && term_)
-    return acquire(guest, false);
+    return queue(guest, false);
   reply(guest, step_to_retry(answer ? "the leader has changed" : answer.error().text));
 }
 
@@ -371,6 +386,8 @@ void StepServer::on_hold_lost(Guest& guest, const Error& error, bool was_granted
 // the rows that caused it and this leadership.
 void StepServer::finish(Guest& guest) {
   Guest::Running& running = *guest.running;
+  if (const auto end = std::exchange(running.empty_commit_after, std::nullopt))
+    return confirm_empty_commit(guest, *end);
   if (!std::exchange(running.needs_confirmation, false))
     return reply(guest, std::move(*running.reply));
   if (!term_) return reply(guest, step_to_retry("the leader has changed"));

@@ -15,6 +15,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -30,6 +31,8 @@
 
 namespace lockstep::node {
 
+class ReadGate;
+
 class StepServer {
  public:
   struct Terms {
@@ -44,7 +47,7 @@ class StepServer {
 
   // `self` is this node's Step::owner.
   StepServer(env::Env env, StreamOptions options, const raft::Options& raft, std::uint64_t self,
-             Consensus& consensus, Proposer& proposer, AbortedFn aborted);
+             Consensus& consensus, Proposer& proposer, ReadGate& gate, AbortedFn aborted);
   ~StepServer();
   StepServer(const StepServer&) = delete;
   StepServer& operator=(const StepServer&) = delete;
@@ -71,6 +74,7 @@ class StepServer {
 
  private:
   struct Batched;
+  struct Claim;
   struct Guest;
   struct Transaction;
   // Why a transaction must be repeated.
@@ -91,6 +95,7 @@ class StepServer {
   // step_server.cc
   std::optional<StepReply> admit(Guest& guest, Step& step, bool may_write);
   void adopt(Guest& guest, Step& step);
+  void queue(Guest& guest, bool goes_first);
   void acquire(Guest& guest, bool goes_first);
   void on_granted(Guest& guest);
   void run_step(Guest& guest);
@@ -105,6 +110,18 @@ class StepServer {
   [[nodiscard]] bool can_batch(const Step& step, const Terms& terms) const;
   void join_batch(Step&& step, Terms&& terms, StepFn&& done);
   void on_batch_failed(Batched& batched, const Error& error);
+  // step_server_claims.cc
+  void issue_ticket(const Guest& guest, StepReply& reply) const;
+  [[nodiscard]] ClaimResult judge_old_stream(const Guest& guest, bool has_writer) const;
+  void queue_claim(Guest& guest);
+  // Is called when the claim gets the writer. Returns false if it has been refused.
+  bool accept_claim(Guest& guest);
+  void refuse_claim(Guest& guest, ClaimResult result);
+  void refuse_claims_against(std::uint64_t owner);
+  static void use_claimed_stamps(Guest& guest, sql::StreamWork& work);
+  // step_server_empty_commit.cc
+  [[nodiscard]] bool may_commit_empty(const Guest& guest) const;
+  void confirm_empty_commit(Guest& guest, raft::Position end);
   // step_server_progress.cc
   // The reply to a step that has met its key or its fence.
   [[nodiscard]] StepReply key_reply(sql::StreamProgress& progress) const;
@@ -135,6 +152,8 @@ class StepServer {
   void abort(Guest& guest, StreamError why);
   void forget(Guest& guest);
   void sweep();
+  [[nodiscard]] Duration silence_of(const Guest& guest, TimePoint now) const;
+  [[nodiscard]] bool is_silent(const Guest& guest, TimePoint now) const;
   void check_limits(Guest& guest, TimePoint now);
   void log_stall(const Guest& guest, const std::string& what);
   void on_idle_holder(Guest& guest);
@@ -147,11 +166,13 @@ class StepServer {
   const std::uint64_t self_;
   Consensus& consensus_;
   Proposer& proposer_;
+  ReadGate& gate_;
   const AbortedFn aborted_;
   std::optional<Term> term_;  // Absent unless this node leads.
   Term previous_term_;        // Of the last entry before this leader's first.
   std::map<StreamId, std::unique_ptr<Guest>> guests_;
   std::map<std::uint64_t, TimePoint> heard_;  // When each owner last sent anything.
+  std::set<std::uint64_t> reporters_;  // The owners that have sent a step or a list in this term.
   Takeover takeover_;
   std::optional<StreamId> frozen_;
   std::vector<StreamId> collected_;    // Their steps wait for the end of the takeover.
@@ -159,6 +180,8 @@ class StepServer {
   ConflictLog conflicts_;
   StreamsStatus::Suspensions suspensions_;
   std::uint64_t repeats_ = 0;
+  ClaimCounts claims_ = {};
+  std::uint64_t empty_commits_ = 0;
   std::size_t waiting_holds_ = 0;
   // Until then, a locking transaction whose commit was refused is expected to send it again.
   TimePoint awaits_commit_until_ = {};

@@ -11,6 +11,13 @@
 
 namespace lockstep::node {
 
+struct StepServer::Claim {
+  Ticket ticket;
+  bool is_queued = false;
+  bool is_accepted = false;
+  bool keeps_times = false;  // No commit lies between its ticket and its turn with the writer.
+};
+
 struct StepServer::Transaction {
   sql::TransactionRecord record;  // Without statements once it can never be repeated.
   sql::Repeatable repeatable = sql::Repeatable::freely;
@@ -32,6 +39,7 @@ struct StepServer::Transaction {
   // No write up to this index has a later time than its record. Absent: one may have.
   std::optional<LogIndex> times_valid_at = {};
   bool reads_clock = false;
+  std::optional<Claim> claim = {};  // With which it began.
 
   [[nodiscard]] bool can_repeat() const { return repeatable != sql::Repeatable::never; }
   [[nodiscard]] bool keeps_keys() const {
@@ -68,6 +76,7 @@ struct StepServer::Guest {
     std::vector<wire::Stamp> stamps = {};  // Of its commands.
     std::optional<StepReply> reply = {};   // It is sent once the log has confirmed what it must.
     bool needs_confirmation = false;
+    std::optional<raft::Position> empty_commit_after = {};  // See confirm_empty_commit().
     bool is_confirming = false;
     std::optional<RowWait> wait = {};
   };
@@ -102,6 +111,9 @@ struct StepServer::Guest {
   [[nodiscard]] bool may_be_repeated() const {
     return transaction && transaction->can_repeat() && !(hold && hold->commits);
   }
+  [[nodiscard]] bool has_undecided_claim() const {
+    return transaction && transaction->claim && !transaction->claim->is_accepted;
+  }
   [[nodiscard]] bool holds_writer() const {
     return hold && hold->phase == Hold::Phase::holding && !hold->is_given_up;
   }
@@ -109,6 +121,9 @@ struct StepServer::Guest {
 
 // Raises `highest` to the highest rowid of each table in `keys`.
 void keep_highest(sql::GeneratedKeys& highest, const sql::GeneratedKeys& keys);
+
+// An entry that is no longer in memory is taken to have changed the database.
+[[nodiscard]] bool may_change_pages(const Consensus& consensus, LogIndex at);
 
 // The key that keeps a stream from committing with any other key.
 [[nodiscard]] std::string fence_key(StreamId stream);

@@ -38,6 +38,7 @@ void StepServer::check_invariants() const {
   for (const auto& [id, guest] : guests_) {
     CHECK(!guest->transaction || (term_ && !guest->failure));
     CHECK(!guest->transaction || guest->transaction->rows.size() <= sql::kChangedRowsMax());
+    CHECK(!guest->has_undecided_claim() || (guest->running && !guest->running->has_started));
     // Each step has exactly one thing that will move it on.
     const auto queued = std::ranges::count(collected_, id) + std::ranges::count(row_waiters_, id);
     CHECK(queued == 0 || (queued == 1 && guest->running && !guest->hold));

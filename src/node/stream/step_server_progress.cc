@@ -41,7 +41,8 @@ StepReply done_reply(sql::StreamProgress& progress, const std::vector<wire::Stam
          .description = std::move(executed.outcome.description),
          .stamp = stamps.empty() ? wire::Stamp{} : stamps.at(reply.details.size()),
          .digest = executed.digest,
-         .keys = std::move(executed.keys)});
+         .keys = std::move(executed.keys),
+         .uses_stamp = executed.uses_stamp});
   }
   return reply;
 }
@@ -128,6 +129,11 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
     if (running.terms.attempt) hold.claim->receipt = receipt_for(*running.terms.attempt, reply);
     return;
   }
+  if (progress.is_empty_commit) {
+    const raft::Core& core = consensus_.core();
+    running.empty_commit_after = raft::Position{.index = core.last_index(), .term = core.term()};
+    return drop_transaction(guest);
+  }
   running.needs_confirmation = ends_with_constraint_error(reply) && !hold.is_confirmed &&
                                !LOCKSTEP_BUG(constraint_error_unconfirmed);
   if (progress.writer == Writer::released) {
@@ -186,6 +192,7 @@ void StepServer::record(Guest& guest, const sql::StreamProgress& progress, StepR
   if (holds_writer && transaction.bytes > options_.recorded_bytes_max)
     transaction.repeatable = sql::Repeatable::never;
   reply.is_recorded = transaction.can_repeat();
+  issue_ticket(guest, reply);
   if (!reply.is_recorded) {
     transaction.record.statements = {};
     return;

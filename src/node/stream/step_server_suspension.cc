@@ -48,14 +48,16 @@ bool may_commit(const Step& step) {
 // concurrent one pass only if it may have seen that one's commit in an entry that was lost.
 //
 // A locking transaction has a stale claim if it was suspended while its owner was silent. Among
-// those that are not committing, the one that saw the latest entry had the writer last.
+// those that are not committing, the one that saw the latest entry had the writer last. A claim
+// ranks like the record that its ticket describes.
 std::pair<int, std::uint64_t> rank_in_takeover(const Step& step, bool is_locking,
                                                const raft::Core& core) {
-  const std::uint64_t earliest_first = step.seen.value;
-  const std::uint64_t latest_first = std::numeric_limits<std::uint64_t>::max() - step.seen.value;
-  if (!step.holds_writer) return {3, earliest_first};
+  const LogIndex seen = step.claim ? step.claim->index : step.seen;
+  const std::uint64_t earliest_first = seen.value;
+  const std::uint64_t latest_first = std::numeric_limits<std::uint64_t>::max() - seen.value;
+  if (!step.holds_writer && !step.claim) return {3, earliest_first};
   const bool has_seen_only_kept_entries =
-      step.seen < core.first_index() || core.term_at(step.seen).value_or(core.term()) < core.term();
+      seen < core.first_index() || core.term_at(seen).value_or(core.term()) < core.term();
   if (is_locking && has_seen_only_kept_entries)
     return {0, may_commit(step) ? earliest_first : latest_first};
   return {is_locking || may_commit(step) ? 1 : 2, earliest_first};
@@ -172,6 +174,8 @@ void StepServer::on_list(const NodeId& from, const wire::OpenStreams& list) {
   if (list.term != term_) return;
   if (const auto heard = heard_.find(list.owner); heard != heard_.end())
     heard->second = env_.clock.now();
+  reporters_.insert(list.owner);
+  refuse_claims_against(list.owner);
   wire::OpenStreams failed{.term = list.term, .owner = list.owner, .last_step = list.last_step};
   for (auto next = guests_.begin(); next != guests_.end();) {
     Guest& guest = *(next++)->second;
@@ -202,9 +206,16 @@ void StepServer::sweep() {
   for (auto next = guests_.begin(); next != guests_.end();) check_limits(*(next++)->second, now);
 }
 
+Duration StepServer::silence_of(const Guest& guest, TimePoint now) const {
+  return guest.owner == self_ ? Duration::zero() : now - heard_.at(guest.owner);
+}
+
+bool StepServer::is_silent(const Guest& guest, TimePoint now) const {
+  return silence_of(guest, now) >= kOwnerSilenceMax();
+}
+
 void StepServer::check_limits(Guest& guest, TimePoint now) {
-  const Duration silence = guest.owner == self_ ? Duration::zero() : now - heard_.at(guest.owner);
-  if (silence >= kOwnerForgottenAfter() && !guest.running) return forget(guest);
+  if (silence_of(guest, now) >= kOwnerForgottenAfter() && !guest.running) return forget(guest);
   if (!guest.transaction) return;
   const Transaction& transaction = *guest.transaction;
   if (guest.running && guest.running->terms.demand && guest.running->terms.demand->has_ended())
@@ -217,8 +228,7 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
                  time_out_error(guest.holds_writer() ? "blocked other writes for" : "was open for",
                                 options_.total_timeout, "-transaction-timeout"));
   if (!guest.holds_writer()) return;
-  if (silence >= kOwnerSilenceMax() && proposer_.has_waiting() &&
-      !LOCKSTEP_BUG(dead_owner_keeps_writer)) {
+  if (is_silent(guest, now) && proposer_.has_waiting() && !LOCKSTEP_BUG(dead_owner_keeps_writer)) {
     log_stall(guest, "its node has been silent for " + to_string(kOwnerSilenceMax()) +
                          " and other writes wait. Check the members with GET /nodes");
     if (transaction.can_repeat()) return suspend(guest, Cause::fault);
@@ -298,6 +308,7 @@ void StepServer::status_changed() {
   if (std::exchange(term_, term) == term) return;
   takeover_.end();
   awaits_commit_until_ = {};
+  reporters_.clear();
   for (const StreamId id : std::exchange(collected_, {}))
     reply(*guests_.at(id), step_to_retry("the leader has changed"));
   // The proposer ends the holds.
@@ -336,7 +347,7 @@ void StepServer::check_takeover() {
   });
   for (const StreamId id : collected) {
     Guest& guest = *guests_.at(id);
-    guest.failure ? reply(guest, failed_step(*guest.failure)) : acquire(guest, true);
+    guest.failure ? reply(guest, failed_step(*guest.failure)) : queue(guest, true);
   }
   proposer_.await_takeover(false);
 }
@@ -345,6 +356,8 @@ void StepServer::add_to(StreamsStatus& status) const {
   const TimePoint now = env_.clock.now();
   status.suspensions = suspensions_;
   status.repeats = repeats_;
+  status.claims = claims_;
+  status.empty_commits = empty_commits_;
   status.waiting_for_writer += proposer_.waiting_statements();
   status.conflicts = conflicts_.list(now);
   for (const auto& [id, guest] : guests_) {

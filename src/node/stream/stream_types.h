@@ -1,6 +1,7 @@
 // The requests, results and errors of node/stream/streams.h.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <expected>
 #include <functional>
@@ -13,6 +14,7 @@
 #include "base/outcome.h"
 #include "base/time.h"
 #include "node/read/read_session.h"
+#include "node/stream/ticket.h"
 #include "sql/stream.h"
 #include "sql/util/lane_locks.h"
 
@@ -36,6 +38,7 @@ struct StreamError {
     // The idempotency key is known. The stream is closed, and end_request() has the response,
     // or this error if the response was too long to store.
     repeated,
+    claim_refused,  // The request has run nothing. The stream is closed.
   };
   Kind kind = Kind::sql;
   std::string text = {};
@@ -74,8 +77,10 @@ struct IdempotencyKey {
 
 // What a request asks of the leader in each step. A leader of release 0.5.0 ignores it.
 struct StepOptions {
-  bool own_commit = false;  // An autocommit write shares its entry with no other request.
-  bool origins = false;     // A description has the origins of its columns.
+  bool own_commit = false;    // An autocommit write shares its entry with no other request.
+  bool origins = false;       // A description has the origins of its columns.
+  bool tickets = false;       // An open transaction gets tickets and stamps (ticket.h).
+  bool empty_commit = false;  // A COMMIT that has changed nothing need not store its key.
 };
 
 struct StreamRequest {
@@ -92,7 +97,12 @@ struct StreamRequest {
   // Null unless the client names a read level. The stream tells it what each statement has shown.
   std::shared_ptr<ReadSession> read_session = nullptr;
   StepOptions step_options = {};
+  // The request opens its stream, and begins to repeat the transaction of this ticket.
+  std::optional<Ticket> claim = {};
 };
+
+enum class ClaimResult : std::uint8_t { accepted, stale, owner_alive, not_open };
+using ClaimCounts = std::array<std::uint64_t, 4>;  // By ClaimResult.
 
 // What the first attempt of a request has stored with its key.
 struct StoredResponse {
@@ -142,6 +152,8 @@ struct StreamsStatus {
   std::size_t suspended = 0;
   Suspensions suspensions = {};
   std::uint64_t repeats = 0;
+  ClaimCounts claims = {};
+  std::uint64_t empty_commits = 0;
   std::vector<Conflict> conflicts = {};  // At most 100, the most frequent first.
 
   // Of the streams that this node owns.

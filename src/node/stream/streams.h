@@ -116,6 +116,11 @@ class Streams {
   // Whether the current request has ended a transaction on the writer that waits for end_request().
   // The request then fails as a whole unless it ends outside a transaction.
   [[nodiscard]] bool has_unsealed_commit(StreamId id) const;
+  // With StepOptions::tickets: the stamp of the statement that has replied last, if it has used it
+  // in a transaction that may be claimed. Precondition: the stream has a request.
+  [[nodiscard]] std::optional<wire::Stamp> last_stamp(StreamId id) const;
+  // Likewise the ticket from the request's last step, if its transaction is still open.
+  [[nodiscard]] std::optional<Ticket> ticket(StreamId id) const;
   void describe(StreamId id, std::string command, StatementFn done);
   // `response` is stored with the key if the request has one and has committed something.
   void end_request(StreamId id, std::string response, RequestEndFn done);

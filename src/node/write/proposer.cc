@@ -191,6 +191,10 @@ void Proposer::follow(raft::Position at, AnswerFn done) {
        .done = std::move(done)});
 }
 
+void Proposer::await_entry(raft::Position at, AnswerFn done) {
+  applied_.index >= at.index ? done(Answer{{}, at.index}) : follow(at, std::move(done));
+}
+
 // Mostly it is the last one; but after a change of leader an index may be given again.
 void Proposer::add(Pending pending) {
   auto at = pending_.end();
@@ -365,7 +369,7 @@ void Proposer::leadership_lost() {
 void Proposer::applied(raft::Position at) {
   execution_.applied(at);
   // An entry of an earlier term cannot be committed behind this one either.
-  const bool is_new_term = std::exchange(applied_term_, at.term) != at.term;
+  const bool is_new_term = std::exchange(applied_, at).term != at.term;
   while (true) {
     auto found = std::ranges::lower_bound(pending_, at.index, {}, &Pending::index);
     if (found != pending_.end() && found->index != at.index) {

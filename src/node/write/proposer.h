@@ -80,6 +80,9 @@ class Proposer {
   void pause(bool is_paused);
   // Something other than a write was appended (a membership change): answered like a write.
   void follow(raft::Position at, AnswerFn done);
+  // Waits until the entry at `at` is applied, and calls `done` at once if it is. Errors as for
+  // write(). Precondition: this node leads in that entry's term.
+  void await_entry(raft::Position at, AnswerFn done);
   // Appends entries that do nothing.
   void pad_log(std::uint64_t entries);
 
@@ -160,7 +163,7 @@ class Proposer {
   WallTime last_stamp_;
   wire::Room held_room_;               // Of the stream that holds the executor.
   sql::GeneratedKeys batch_reserved_;  // For the observer: what was reserved for the last batch.
-  Term applied_term_;
+  raft::Position applied_ = {};
   TimePoint moved_at_{};  // the queue last had a good reason to wait
   bool flush_scheduled_ = false;
   Ticker sweeper_;  // while something is queued, pending or owed

@@ -56,6 +56,7 @@ class BatchExecutor final : public Executor {
   Result<StreamProgress> run_stream(const StreamWork& work, LogIndex at, const wire::Room& room);
   Result<bool> look_up_keys(const StreamWork& work, StreamProgress& progress);
   Result<bool> run_statements(const StreamWork& work, StreamProgress& progress);
+  [[nodiscard]] bool has_changes() const;
   Status store_key(const std::string& command, std::uint64_t digest, const CommandResult& result);
   Result<StreamProgress> end_stream(StreamProgress progress, StreamEnd end);
   Result<SealedEntry> seal_next(LogIndex at);

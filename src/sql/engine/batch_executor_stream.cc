@@ -167,6 +167,11 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
   progress.in_transaction = session_->in_transaction();
   const std::optional<CommandResult> outcomes =
       is_rolled_back ? std::nullopt : outcomes_of_request(work, progress);
+  if (outcomes && work.may_commit_empty) {
+    TRY_ASSIGN(const bool has_objects, session_->has_private_objects());
+    progress.is_empty_commit = !has_objects && !work.state.has_connection && !has_changes();
+    if (progress.is_empty_commit) return end_stream(std::move(progress), StreamEnd::undo);
+  }
   if (outcomes) {
     // The key is still unknown, but it may find no room.
     TRY_ASSIGN(progress.known,
@@ -188,6 +193,10 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
     TRY(store_key(work.key_command, work.key_digest, with_stream_state(*stored, progress.state)));
   if (work.stores_fence && !has_fence) TRY(store_key(work.fence_command, 0, {}));
   return progress;
+}
+
+bool BatchExecutor::has_changes() const {
+  return overlay_.pages_written() > 0 || changes_.bytes() + changes_.rows_skipped() > 0;
 }
 
 Status BatchExecutor::store_key(const std::string& command, std::uint64_t digest,
@@ -231,7 +240,7 @@ Result<StreamProgress> BatchExecutor::end_stream(StreamProgress progress, Stream
     TRY(store_changes());
     progress.warnings = std::move(batch_.warnings);
     if (batch_.rolled_back) TRY(overlay_.erase_free_pages());
-  } else if (overlay_.pages_written() > 0 || changes_.bytes() + changes_.rows_skipped() > 0) {
+  } else if (has_changes()) {
     undo_batch();
   }
   progress.writer = end == StreamEnd::undo      ? StreamProgress::Writer::released

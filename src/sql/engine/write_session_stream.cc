@@ -34,11 +34,13 @@ ObservedStatement as_observed(std::string_view sql) {
 }
 
 // Covers everything that the client can learn from a statement on the writer.
-std::uint64_t digest_on_writer(const StatementOutcome& outcome, bool in_transaction) {
+std::uint64_t digest_on_writer(const StatementOutcome& outcome, bool in_transaction,
+                               bool has_failure_digests) {
   RunningHash hash;
   hash.add(digest_of(outcome.result));
   hash.add(std::uint64_t{in_transaction ? 1U : 0U});
-  if (failed(outcome.result)) return hash.value();
+  // INSERT OR FAIL keeps the rows before the error, and their rowids.
+  if (failed(outcome.result) && !has_failure_digests) return hash.value();
   hash.add(static_cast<std::uint64_t>(outcome.counters.last_insert_id));
   hash.add(static_cast<std::uint64_t>(outcome.counters.rows_affected));
   return hash.value();
@@ -99,7 +101,8 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
     stamp.now = statement.stamp.now;
     stamp.seed = statement.stamp.seed;
     RequestRunner::StreamMode mode{.is_read_only = statement.is_read || work.is_read_only,
-                                   .has_quoting_pragmas = work.has_quoting_pragmas};
+                                   .has_quoting_pragmas = work.has_quoting_pragmas,
+                                   .has_failure_digests = work.has_failure_digests};
     if (!LOCKSTEP_BUG(repeat_draws_new_rowids)) mode.keys = statement.keys;
     TRY_ASSIGN(const ExecutedStatement executed,
                run_traced(statement.command, stamp, mode, work.is_observed && !statement.is_read,
@@ -134,7 +137,8 @@ Status WriteSession::run_for_stream(const StreamStatement& statement, const Stre
              run_traced(statement.command, statement.stamp,
                         {.only_describes = work.only_describes,
                          .is_read_only = work.is_read_only,
-                         .has_quoting_pragmas = work.has_quoting_pragmas},
+                         .has_quoting_pragmas = work.has_quoting_pragmas,
+                         .has_failure_digests = work.has_failure_digests},
                         work.is_observed && !work.only_describes, progress, batch));
   progress.executed.push_back(std::move(executed));
   note_concurrency(progress);
@@ -178,7 +182,7 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
   } else if (is_observed && was_open && !in_transaction()) {
     progress.observed.push_back(as_observed("ROLLBACK"));
   }
-  std::uint64_t digest = digest_on_writer(outcome, in_transaction());
+  std::uint64_t digest = digest_on_writer(outcome, in_transaction(), mode.has_failure_digests);
   // A key or a time places the statement among the commits of others. A repeat keeps both, so the
   // changes up to here must not move behind a later commit that has changed the same rows.
   const bool has_key = concurrent_ && !trace.keys.empty() && concurrent_->changes.has_inserted() &&
@@ -187,8 +191,10 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
   progress.reads_clock = progress.reads_clock || reads_clock;
   const bool has_time = concurrent_ && reads_clock && !LOCKSTEP_BUG(changes_not_final_at_time);
   if (has_key || has_time) digest ^= concurrent_->changes.hash();
-  return ExecutedStatement{
-      .outcome = std::move(outcome), .digest = digest, .keys = std::move(trace.keys)};
+  return ExecutedStatement{.outcome = std::move(outcome),
+                           .digest = digest,
+                           .keys = std::move(trace.keys),
+                           .uses_stamp = reads_clock || connection_->has_drawn_random()};
 }
 
 Status WriteSession::roll_back() {

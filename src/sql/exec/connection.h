@@ -86,6 +86,8 @@ class Connection {
     return schema_pin_.changes() + settings_.changes();
   }
   [[nodiscard]] Vfs& vfs() { return vfs_; }
+  // Whether the current request has used its seed.
+  [[nodiscard]] bool has_drawn_random() const { return functions_.has_drawn_random(); }
   [[nodiscard]] DatabaseFiles& files() { return files_; }
   [[nodiscard]] bool in_transaction() const { return sqlite3_get_autocommit(db_) == 0; }
   [[nodiscard]] Role role() const { return role_; }

@@ -62,6 +62,7 @@ class RequestRunner {
     bool only_describes = false;
     bool is_read_only = false;
     bool has_quoting_pragmas = false;
+    bool has_failure_digests = false;  // See StreamWork.
     // For a statement that is repeated: the rowids of its earlier run
     // (sql/stream/generated_keys.h).
     std::span<const GeneratedKey> keys = {};

@@ -25,6 +25,7 @@ class FunctionState {
   void begin(sqlite3* db, const wire::Command& command, std::int64_t earlier_changes = 0);
   // Word N of a request is the SipHash of N, as 8 little-endian bytes, with the seed as the key.
   std::uint64_t next_random();
+  [[nodiscard]] bool has_drawn_random() const { return words_drawn_ > 0; }
   [[nodiscard]] std::int64_t total_changes(sqlite3* db) const;
   void discount_changes(std::int64_t rows) { changes_offset_ -= rows; }
 

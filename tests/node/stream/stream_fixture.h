@@ -101,8 +101,9 @@ class StreamScenario : public WriteDrama {
 
  private:
   static std::string text_of(const node::StreamError& error) {
-    constexpr const char* kKinds[] = {"sql",     "busy",   "conflict",  "timed_out", "aborted",
-                                      "unknown", "closed", "key_taken", "repeated"};
+    constexpr const char* kKinds[] = {"sql",      "busy",         "conflict", "timed_out",
+                                      "aborted",  "unknown",      "closed",   "key_taken",
+                                      "repeated", "claim_refused"};
     const std::string kind = kKinds[static_cast<std::size_t>(error.kind)];
     return error.kind == node::StreamError::Kind::sql ? "sql: " + error.text : kind;
   }

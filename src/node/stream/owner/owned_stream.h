@@ -43,6 +43,10 @@ class OwnedStream {
   [[nodiscard]] bool has_stored_outcomes() const { return request_->has_stored_outcomes; }
   [[nodiscard]] bool has_unsealed_commit() const { return request_->has_unsealed_commit; }
   [[nodiscard]] bool has_used_writer() const { return request_->has_used_writer || has_written(); }
+  [[nodiscard]] std::optional<wire::Stamp> last_stamp() const { return request_->last_stamp; }
+  [[nodiscard]] std::optional<Ticket> ticket() const {
+    return has_written() ? request_->ticket : std::nullopt;
+  }
   void begin_request(StreamRequest request);
   // `kind` is `statements` or `describe`.
   void submit(Step::Kind kind, std::string command, StatementFn done, LookAheadFn look_ahead,
@@ -107,6 +111,8 @@ class OwnedStream {
     // The number of replies so far, or nullopt unless all are blank (statement_rules.h).
     std::optional<std::uint32_t> blank_replies = 0;
     bool has_stored_outcomes = false;
+    std::optional<wire::Stamp> last_stamp = {};
+    std::optional<Ticket> ticket = {};
     RequestEnd end = std::nullopt;
     RequestEndFn done = nullptr;  // Set by end_request().
     std::string response = {};    // To be stored with the key.
@@ -117,11 +123,13 @@ class OwnedStream {
   struct Ahead {
     Blob command;
     StatementReply reply;
+    std::optional<wire::Stamp> stamp = {};
     bool follows_autocommit = false;
   };
 
   [[nodiscard]] bool has_key() const { return request_ && request_->given.key; }
   [[nodiscard]] bool has_written() const { return record_ && record_->has_written(); }
+  [[nodiscard]] bool has_unsent_claim() const { return request_ && request_->given.claim; }
   [[nodiscard]] bool needs_leader() const;
 
   void dispatch();

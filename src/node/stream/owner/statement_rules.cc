@@ -45,6 +45,11 @@ StatementReply take_reply(StepReply& reply, std::size_t statement) {
                    .description = std::move(details.description)});
 }
 
+std::optional<wire::Stamp> shown_stamp(const StepReply& reply, std::size_t statement) {
+  const StepReply::Details& details = reply.details[statement];
+  return reply.shows_stamps && details.uses_stamp ? std::optional(details.stamp) : std::nullopt;
+}
+
 // Only rows, and errors such as "no such table", tell the client something about the database.
 bool must_record_read(std::string_view sql, const sql::StatementOutcome& outcome) {
   const auto* const rows = std::get_if<sql::Rows>(&outcome.result.outcome);

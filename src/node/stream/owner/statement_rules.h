@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -17,6 +18,8 @@ namespace lockstep::node {
 [[nodiscard]] StatementReply reply_of(sql::StatementOutcome outcome);
 // Moves the outcome of one statement out of the reply to a step.
 [[nodiscard]] StatementReply take_reply(StepReply& reply, std::size_t statement);
+// The stamp of that statement, if its client gets it.
+[[nodiscard]] std::optional<wire::Stamp> shown_stamp(const StepReply& reply, std::size_t statement);
 
 // Whether a statement that has run on a snapshot must have the same outcome at the first write.
 [[nodiscard]] bool must_record_read(std::string_view sql, const sql::StatementOutcome& outcome);

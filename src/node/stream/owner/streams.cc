@@ -149,6 +149,14 @@ bool Streams::has_used_writer(StreamId id) const {
   return stream(id).has_used_writer();
 }
 
+std::optional<wire::Stamp> Streams::last_stamp(StreamId id) const {
+  return stream(id).last_stamp();
+}
+
+std::optional<Ticket> Streams::ticket(StreamId id) const {
+  return stream(id).ticket();
+}
+
 std::shared_ptr<ReadSession> Streams::new_read_session(bool wants_session_reads,
                                                        std::optional<LogIndex> from_client) const {
   return std::make_shared<ReadSession>(wants_session_reads, from_client, parts_.gate.visible());

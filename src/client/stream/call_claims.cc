@@ -1,0 +1,55 @@
+// The requests of a claim, and the commit that follows one (docs/reference/claims.md).
+#include <utility>
+
+#include "base/bugs.h"
+#include "client/stream/call.h"
+
+namespace lockstep::client {
+
+bool Call::try_claim(const Reply& reply) {
+  if (!reply.is_unanswered || !claim || is_cancelled()) return false;
+  has_tried_claim = true;
+  if (std::exchange(claim, nullptr)()) return true;
+  node.reset();
+  return false;
+}
+
+// Looking for the leader first would take until the election is over, and lose the first place.
+Reply Call::open_claim(const Pipeline& request, std::size_t lost) {
+  Reply reply("UNAVAILABLE", "there is no other address");
+  for (std::size_t i = 1; i < cluster_.size() && reply.code == "UNAVAILABLE"; ++i) {
+    node = (lost + i) % cluster_.size();
+    reply = continue_claim(request);
+  }
+  return reply;
+}
+
+Reply Call::continue_claim(const Pipeline& request) {
+  if (is_cancelled() || !backoff_.has_time()) return {"UNAVAILABLE", "the call has ended"};
+  return attempt(request, "", Mode::without_key);
+}
+
+// The first commit is stopped only by its key. So this one must have that key, and must store it
+// even if it changes nothing.
+Reply Call::commit_again(const Pipeline& request) {
+  const std::string key =
+      LOCKSTEP_BUG(second_commit_has_new_key) ? cluster_.make_key(cluster_id) : first_key_;
+  Reply reply = attempt(request, key);
+  if (reply.code.empty() || reply.is_replayed || reply.code == "ALREADY_COMMITTED")
+    first_key_.clear();
+  return reply;
+}
+
+// The lookup of a key fences only the stream whose baton it has. Using the key up stops both.
+Reply Call::settle_both(const Pipeline& request, const Reply& last) {
+  const std::string key = std::exchange(first_key_, {});
+  node.reset();
+  if (LOCKSTEP_BUG(second_commit_fences_one_stream)) return attempt(request, key);
+  std::optional<Reply> reply = use_up_or_fetch(request, key, last);
+  if (!reply) return unknown(last);
+  // The caller must not repeat a transaction that an operator or a limit has ended.
+  if (reply->code == "STREAM_EXPIRED" && last.is_intended()) reply->reason = last.reason;
+  return *std::move(reply);
+}
+
+}  // namespace lockstep::client
