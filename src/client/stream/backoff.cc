@@ -5,6 +5,12 @@
 
 namespace lockstep::client {
 
+bool Backoff::has_time() {
+  const TimePoint now = platform_.now();
+  if (!deadline_) deadline_ = now + timeout_;
+  return now < *deadline_;
+}
+
 bool Backoff::wait(int stop) {
   const TimePoint now = platform_.now();
   if (!deadline_) deadline_ = now + timeout_;

@@ -15,6 +15,8 @@ class Backoff {
 
   // Sleeps before the next attempt. Returns false if the time is up, or `stop` is readable.
   bool wait(int stop);
+  // Is called after a failure, for an attempt that needs no pause.
+  bool has_time();
 
  private:
   Platform& platform_;

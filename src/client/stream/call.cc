@@ -103,6 +103,7 @@ Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) 
 Reply Call::post(const Pipeline& request, const std::string& key, Mode mode) {
   Request http = pipeline_request(request.body, cluster_id);
   if (!key.empty()) http.headers.emplace_back("Idempotency-Key", key);
+  if (request.may_commit_empty) http.headers.emplace_back(kOptionsHeader, "empty-commit");
   ReplyReader reader(request.statement_count);
   std::uint64_t bytes = 0;
   const std::uint64_t bytes_max = mode == Mode::read ? options_.read_bytes_max : 0;
@@ -152,12 +153,15 @@ Reply Call::reply_of(const NetworkError& error, Mode mode) {
     tls_refusals_.insert(*node);
     if (tls_refusals_.size() == cluster_.size()) return {"TLS_REFUSED", text};
   }
-  return {error.was_sent ? "OUTCOME_UNKNOWN" : "UNAVAILABLE", text};
+  Reply reply(error.was_sent ? "OUTCOME_UNKNOWN" : "UNAVAILABLE", text);
+  reply.is_unanswered = true;
+  return reply;
 }
 
 Reply Call::send(const Pipeline& request) {
   while (true) {
     Reply reply = attempt(request, "", Mode::without_key);
+    if (try_claim(reply)) return {kClaimed, ""};
     if (reply.has_run || !reply.is_unsettled() || !wait()) return reply;
   }
 }
@@ -225,6 +229,10 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
         return unknown(reply);
       is_fenced = true;
     }
+    if (try_claim(reply)) {
+      if (may_have_run) first_key_ = key;
+      return {kClaimed, ""};
+    }
     if (!wait() || (may_have_run && LOCKSTEP_BUG(client_gives_up_early))) {
       if (!may_have_run || (is_cancelled() && LOCKSTEP_BUG(client_cancels_without_fence)))
         return reply;
@@ -246,16 +254,23 @@ Reply Call::use_up(const std::string& key) {
 Reply Call::settle(const Pipeline& request, const std::string& key, const Reply& last) {
   const Duration limit = timed_out_.empty() ? kSettleTime : *options_.waiting.silence;
   Call settling(cluster_, {.waiting = {.silence = limit}, .timeout = limit}, cluster_id);
+  std::optional<Reply> reply = settling.use_up_or_fetch(request, key, last);
+  return reply ? *std::move(reply) : unknown(last);
+}
+
+// Returns the stored response of the request, STREAM_EXPIRED if the key was free, or nothing if
+// that cannot be found out.
+std::optional<Reply> Call::use_up_or_fetch(const Pipeline& request, const std::string& key,
+                                           const Reply& last) {
   while (true) {
-    Reply reply = settling.use_up(key);
-    if (reply.code.empty()) return {"STREAM_EXPIRED", last.message};
+    Reply reply = use_up(key);
+    if (reply.code.empty()) return Reply("STREAM_EXPIRED", last.message);
     if (reply.code == "IDEMPOTENCY_KEY_REUSED") {
-      reply = settling.attempt(request, key);
+      reply = attempt(request, key);
       if (reply.is_final() || reply.code == "ALREADY_COMMITTED") return reply;
     }
-    if (!reply.is_transient() || reply.reason == kKeyExpired || !settling.wait())
-      return unknown(last);
-    settling.node.reset();
+    if (!reply.is_transient() || reply.reason == kKeyExpired || !wait()) return std::nullopt;
+    node.reset();
   }
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -16,6 +17,8 @@ namespace lockstep::client {
 
 // This code is the client's own. The request was not sent, because its cluster has been replaced.
 inline constexpr std::string_view kClusterReplaced = "CLUSTER_REPLACED";
+// So is this one. The transaction has moved to a new stream, to which the request must go again.
+inline constexpr std::string_view kClaimed = "CLAIMED";
 
 struct CallOptions {
   Waiting waiting = {};
@@ -43,6 +46,18 @@ class Call {
   // Makes one attempt, which gets no extra time and is not cancelled.
   Reply attempt_briefly(const Pipeline& request);
 
+  // Sends a request of a claim, at most once. The first goes to the next node after `lost` that
+  // takes it, and the others go to the same.
+  Reply open_claim(const Pipeline& request, std::size_t lost);
+  Reply continue_claim(const Pipeline& request);
+  // commit() has returned kClaimed, and the old stream may still commit. The same statements must
+  // go to commit_again(), which makes one attempt with the same key.
+  [[nodiscard]] bool has_first_commit() const { return !first_key_.empty(); }
+  Reply commit_again(const Pipeline& request);
+  // Finds out whether either commit has taken effect, after the second has failed with `last` and
+  // its transaction has been rolled back. STREAM_EXPIRED means that neither ever will.
+  Reply settle_both(const Pipeline& request, const Reply& last);
+
   // Sleeps before the next attempt. Returns false if there must be none.
   bool wait();
   // The caller wants to stop, or its limit on silence has passed.
@@ -50,6 +65,10 @@ class Call {
   [[nodiscard]] std::string why_cancelled() const;
   [[nodiscard]] Duration timeout() const { return options_.timeout; }
 
+  // If a request of send() or commit() gets no response, this is called, and then dropped. It
+  // returns whether it has claimed the transaction.
+  std::function<bool()> claim;
+  bool has_tried_claim = false;
   std::optional<std::size_t> node;  // It gets the next attempt. Without one, the cluster chooses.
   std::string cluster_id;           // If it is empty, the first attempt sets it.
   bool met_silence = false;
@@ -63,8 +82,11 @@ class Call {
   Reply attempt(const Pipeline& request, const std::string& key, Mode mode = Mode::commit);
   Reply post(const Pipeline& request, const std::string& key, Mode mode);
   Reply reply_of(const NetworkError& error, Mode mode);
+  bool try_claim(const Reply& reply);
   Reply use_up(const std::string& key);
   Reply settle(const Pipeline& request, const std::string& key, const Reply& last);
+  std::optional<Reply> use_up_or_fetch(const Pipeline& request, const std::string& key,
+                                       const Reply& last);
   Reply unknown(const Reply& last);
 
   Cluster& cluster_;
@@ -72,6 +94,7 @@ class Call {
   Backoff backoff_;
   bool is_shielded_ = false;
   std::string timed_out_;  // The error with which the caller's limit on silence has passed.
+  std::string first_key_;  // See has_first_commit().
   std::set<std::size_t> silent_nodes_;
   std::set<std::size_t> tls_refusals_;
 };

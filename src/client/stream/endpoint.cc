@@ -17,7 +17,7 @@ constexpr int kDenialsBeforeLeaving = 2;
 // After this, a commit whose caller wants to stop counts as lost, and is settled by its key.
 constexpr Duration kShieldedWait = seconds(5);
 constexpr std::string_view kClientOptions =
-    "identity, writer, bytes, loss, parts, index, resume, c-api";
+    "identity, writer, bytes, loss, parts, index, resume, c-api, claims";
 
 // Makes `patience` set the flag when it gives up on a silent node.
 void note_silence(Patience& patience, bool& is_silence) {
@@ -119,8 +119,14 @@ Endpoint::Opened Endpoint::connect_and_identify(const Waiting& waiting) {
 Endpoint::Exchanged Endpoint::exchange(Channel& channel, Request request, Patience patience,
                                        const Receiver& receiver) {
   request.target.insert(0, options_.prefix);
-  request.headers.emplace_back("X-Lockstep-Options", kClientOptions);
-  if (options_.own_commit) request.headers.back().second += ", own-commit";
+  const auto own = std::ranges::find(request.headers, kOptionsHeader, [](const auto& header) {
+    return std::string_view(header.first);
+  });
+  std::string& options = own != request.headers.end()
+                             ? own->second.append(", ")
+                             : request.headers.emplace_back(kOptionsHeader, "").second;
+  options += kClientOptions;
+  if (options_.own_commit) options += ", own-commit";
   if (!options_.credentials.empty())
     append_base64(request.headers.emplace_back("Authorization", "Basic ").second,
                   options_.credentials);

@@ -43,6 +43,9 @@ struct NetworkError {
   bool is_silence = false;
 };
 
+// A request may have this header for options of its own. The endpoint adds those of all requests.
+inline constexpr std::string_view kOptionsHeader = "X-Lockstep-Options";
+
 // Returns the header's value, or "". `name` is in lower case.
 std::string header_of(const Answer& answer, std::string_view name);
 

@@ -9,6 +9,7 @@ namespace {
 void append_stmt(std::string& out, const Statement& statement) {
   out.append(R"("stmt":{"sql":)").append(json_string(statement.sql));
   if (!statement.arguments.empty()) out.append(R"(,"args":[)").append(statement.arguments) += ']';
+  if (!statement.stamp.empty()) out.append(R"(,"stamp":)").append(json_string(statement.stamp));
   out += '}';
 }
 
@@ -56,6 +57,14 @@ Status read_state(const Json& results, Reply& reply) {
   return malformed("the state of the stream");
 }
 
+void read_claim_members(const Json& body, Reply& reply) {
+  reply.ticket = body.text_of("ticket");
+  const Json& stamps = member_of(body, "stamps");
+  for (std::size_t i = 0; i < stamps.keys.size(); ++i)
+    if (const auto position = integer_of(stamps.keys[i]))
+      reply.stamps.emplace(static_cast<std::size_t>(*position), stamps.items[i].text);
+}
+
 }  // namespace
 
 Reply::Reply(std::string_view error_code, std::string error_message)
@@ -94,6 +103,10 @@ Pipeline::Pipeline(const std::optional<std::string>& baton,
     body += R"({"type":"describe","sql":)" + json_string(statements.back()->sql) + "},";
   body += R"({"type":"get_autocommit"})";
   body += closes ? R"(,{"type":"close"}]})" : "]}";
+}
+
+void Pipeline::add_claim(const std::string& ticket) {
+  body.insert(1, R"("claim":)" + json_string(ticket) + ',');
 }
 
 ReplyReader::ReplyReader(std::size_t statement_count)
@@ -193,6 +206,7 @@ Result<Reply> ReplyReader::finish() {
   TRY(read_state(*results, reply));
   if (const Json& baton = member_of(body, "baton"); baton.kind == Json::Kind::string)
     reply.baton = baton.text;
+  read_claim_members(body, reply);
   reply.results = std::move(results_);
   reply.has_run = true;
   return reply;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -61,6 +62,10 @@ struct Reply {
   std::vector<StatementResult> results;
   std::optional<bool> used_writer;   // Release 0.3.0 does not tell.
   std::optional<Counters> counters;  // Release 0.5.0 does not tell.
+  // These two are for a claim (docs/reference/claims.md). The stamps are by statement.
+  std::string ticket;
+  std::map<std::size_t, std::string> stamps;
+  bool is_unanswered = false;  // The connection has failed, or the node is silent.
   bool has_run = false;
   bool in_transaction = false;
   // The stream's node is gone, or a response was lost. The server did not decide to abort.
@@ -73,9 +78,12 @@ struct Pipeline {
   // Each statement runs only if the one before it succeeded. Only the last may be a description.
   Pipeline(const std::optional<std::string>& baton, std::span<const Statement* const> statements,
            bool closes = false);
+  // Makes it the first request of a claim.
+  void add_claim(const std::string& ticket);
 
   std::string body;
   std::size_t statement_count;
+  bool may_commit_empty = false;  // If it commits no change, its key need not be stored.
 };
 
 // Reads the body of one response, in pieces of any size.

@@ -20,9 +20,7 @@ bool is_repeatable(const Reply& reply) {
                                 "sqlite_readonly", "sqlite_toobig"});
 }
 
-}  // namespace
-
-std::uint64_t Record::digest_of(const Reply& reply, std::size_t skipped, std::int64_t rowid) {
+std::uint64_t digest_of(const Reply& reply, std::size_t skipped, std::int64_t rowid) {
   RunningHash hash;
   hash.add(reply.code);
   hash.add(reply.message);
@@ -47,6 +45,8 @@ std::uint64_t Record::digest_of(const Reply& reply, std::size_t skipped, std::in
   return hash.value();
 }
 
+}  // namespace
+
 bool Record::add(std::span<const Statement* const> sent, const Reply& reply, std::size_t skipped,
                  std::int64_t rowid) {
   // A commit that has failed a deferred constraint could succeed if it were repeated.
@@ -54,11 +54,14 @@ bool Record::add(std::span<const Statement* const> sent, const Reply& reply, std
   const bool may_commit = last == Statement::Kind::commit || last == Statement::Kind::release;
   if (!is_repeatable(reply) || (may_commit && !reply.code.empty())) return false;
   Entry& entry = entries_.emplace_back();
-  for (const Statement* statement : sent.subspan(skipped)) {
-    bytes_ += statement->size();
-    if (bytes_ > kRecordBytesMax || !statement->is_recordable) return false;
-    entry.statements.push_back(*statement);
+  for (std::size_t i = skipped; i < sent.size(); ++i) {
+    bytes_ += sent[i]->size();
+    if (bytes_ > kRecordBytesMax || !sent[i]->is_recordable) return false;
+    const auto stamp = reply.stamps.find(i);
+    const bool has_stamp = stamp != reply.stamps.end() && !LOCKSTEP_BUG(client_claim_omits_stamps);
+    entry.statements.emplace_back(*sent[i]).stamp = has_stamp ? stamp->second : "";
   }
+  if (!reply.ticket.empty()) ticket_ = reply.ticket;
   entry.digest = digest_of(reply, skipped, rowid);
   return true;
 }
@@ -68,7 +71,11 @@ bool Record::is_stale(TimePoint now) const {
 }
 
 bool Record::has_only_locked() const {
-  return entries_.size() == 1 && entries_[0].statements.size() == 1;
+  std::size_t executed = 0;
+  for (const Entry& entry : entries_)
+    for (const Statement& each : entry.statements)
+      if (each.kind != Statement::Kind::describe && ++executed > 1) return false;
+  return true;
 }
 
 }  // namespace lockstep::client

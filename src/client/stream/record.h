@@ -5,11 +5,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <span>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/time.h"
+#include "client/stream/counter_state.h"
 #include "client/stream/pipeline.h"
 
 namespace lockstep::client {
@@ -21,15 +24,18 @@ class Record {
     std::uint64_t digest = 0;
   };
 
-  // The arguments are the connection's when the transaction began.
-  Record(Pragmas initial_pragmas, const Counters& initial_counters)
-      : pragmas(std::move(initial_pragmas)), counters(initial_counters) {}
+  // The connection before the transaction's first request.
+  struct Start {
+    std::optional<std::string> baton;
+    Pragmas pragmas;
+    Pragmas unsent_pragmas;  // The baton lacks these.
+    CounterState counters;
+  };
 
-  // Hashes a reply without its first `skipped` results, which are those of PRAGMAs before the
-  // transaction. `rowid` is the last inserted rowid before the request.
-  static std::uint64_t digest_of(const Reply& reply, std::size_t skipped, std::int64_t rowid);
+  explicit Record(Start start) : start_(std::move(start)) {}
 
-  // Returns false if the transaction can no longer be repeated.
+  // Returns false if the transaction can no longer be repeated. The first `skipped` statements are
+  // PRAGMAs before the transaction. `rowid` is the last inserted rowid before the request.
   bool add(std::span<const Statement* const> sent, const Reply& reply, std::size_t skipped,
            std::int64_t rowid);
   // The server has answered a request of the transaction.
@@ -40,11 +46,13 @@ class Record {
   // No result would show that another transaction has had the lock meanwhile.
   [[nodiscard]] bool has_only_locked() const;
   [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }
-
-  Pragmas pragmas;
-  Counters counters;
+  [[nodiscard]] const Start& start() const { return start_; }
+  // The latest one, or "" if the transaction cannot be claimed.
+  [[nodiscard]] const std::string& ticket() const { return ticket_; }
 
  private:
+  Start start_;
+  std::string ticket_;
   std::vector<Entry> entries_;
   std::size_t bytes_ = 0;
   TimePoint active_at_;

@@ -43,6 +43,7 @@ struct Statement {
 
   std::string sql;
   std::string arguments;  // The items of a JSON array.
+  std::string stamp;      // In a Record: the time and the seed that it has used, if any.
   std::string pragma;     // Its name in lower case, or "" for any other statement.
   Kind kind = Kind::write;
   CounterSet counters;           // Those that it calls.

@@ -2,7 +2,8 @@
 // transaction last from call to call. It follows the rules of the Python client.
 //
 // A server stream that is lost is replaced by a new one with the same PRAGMAs, on which the open
-// transaction is repeated. A transaction that is lost for good refuses statements until it is
+// transaction is repeated. If a node does not respond, that repeat is first tried as a claim
+// (docs/reference/claims.md). A transaction that is lost for good refuses statements until it is
 // ended, so that its rest never commits by itself. No write commits twice.
 //
 // Calls block, and print nothing. One thread at a time may use a Stream. After fork(), an open
@@ -116,12 +117,18 @@ class Stream {
   // These follow the server's stream, and replace it (stream_requests.cc).
   Reply exchange(Batch& batch, Call& call);
   Reply send(const Batch& batch, const Sent& sent, Call& call);
+  Reply send_pipeline(const Batch& batch, const Pipeline& request, Call& call) const;
   void note_reply(const Sent& sent, const Reply& reply, const Call& call);
   void note_stream(const Sent& sent, const Reply& reply, const Call& call);
-  std::string repeat(Call& call);
-  std::optional<std::string> send_record(Call& call);
   void end_on_server(bool closes);
   void replace();
+
+  // These continue a transaction on a new stream (stream_repeats.cc).
+  std::string repeat(Call& call);
+  [[nodiscard]] bool can_claim() const;
+  bool claim(Call& call);
+  Reply commit_again(const Sent& sent, Call& call);
+  std::optional<std::string> send_record(Call& call, std::optional<std::size_t> lost_owner);
 
   Cluster& cluster_;
   std::int64_t process_;

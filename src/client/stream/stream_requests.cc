@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/bugs.h"
-#include "base/duration.h"
 #include "client/stream/stream.h"
 
 namespace lockstep::client {
@@ -44,6 +43,7 @@ Reply Stream::exchange(Batch& batch, Call& call) {
 
     Reply reply = send(batch, sent, call);
     if (call.is_unknown) return reply;
+    if (reply.code == kClaimed) continue;
     if (reply.code == kClusterReplaced) {
       replace();
       call.cluster_id.clear();
@@ -89,7 +89,20 @@ Reply Stream::exchange(Batch& batch, Call& call) {
 
 Reply Stream::send(const Batch& batch, const Sent& sent, Call& call) {
   call.node = is_open_ || has_objects_ ? owner_ : std::nullopt;
-  const Pipeline request(baton_, sent);
+  if (call.has_first_commit()) return commit_again(sent, call);
+  Pipeline request(baton_, sent);
+  // Without a stored key, a lost response means a repeat. That must be possible, and is not worth
+  // the risk for a transaction that has reported changes.
+  request.may_commit_empty =
+      batch.commits && record_ && sent.back()->kind == Statement::Kind::commit &&
+      counters_.values().total_changes == record_->start().counters.values().total_changes;
+  if (can_claim() && !call.has_tried_claim) call.claim = [this, &call] { return claim(call); };
+  Reply reply = send_pipeline(batch, request, call);
+  call.claim = nullptr;
+  return reply;
+}
+
+Reply Stream::send_pipeline(const Batch& batch, const Pipeline& request, Call& call) const {
   if (!batch.commits) return call.send(request);
   if (!batch.only_reads) return call.commit(request, is_open_);
   if (!has_objects_) return call.read(request);
@@ -103,7 +116,9 @@ Reply Stream::send(const Batch& batch, const Sent& sent, Call& call) {
 void Stream::note_reply(const Sent& sent, const Reply& reply, const Call& call) {
   const bool was_open = is_open_;
   const std::size_t pragma_count = unsent_pragmas_.size();
-  const Counters before = counters_.values();
+  const std::int64_t rowid = counters_.values().last_insert_rowid;
+  if (!was_open && reply.has_run && reply.in_transaction)
+    record_.emplace(Record::Start{baton_, pragmas_, unsent_pragmas_, counters_});
   if (LOCKSTEP_BUG(client_pragmas_dropped_unsent)) unsent_pragmas_.clear();
   if (reply.has_run && reply.baton) {
     note_stream(sent, reply, call);
@@ -120,9 +135,7 @@ void Stream::note_reply(const Sent& sent, const Reply& reply, const Call& call) 
   if (!is_open_ || has_objects_) {
     record_.reset();
   } else if (reply.has_run) {
-    if (!was_open) record_.emplace(pragmas_, before);
-    if (record_ && !record_->add(sent, reply, pragma_count, before.last_insert_rowid))
-      record_.reset();
+    if (record_ && !record_->add(sent, reply, pragma_count, rowid)) record_.reset();
     if (record_) record_->note_activity(cluster_.platform().now());
   }
 }
@@ -137,57 +150,6 @@ void Stream::note_stream(const Sent& sent, const Reply& reply, const Call& call)
     return each->kind != Statement::Kind::read && each->kind != Statement::Kind::begin_deferred;
   };
   uses_writer_ |= reply.used_writer ? *reply.used_writer : std::ranges::any_of(sent, may_lock);
-}
-
-// Continues a lost transaction on a new stream. Returns "", or why that is not possible.
-std::string Stream::repeat(Call& call) {
-  const Counters seen = counters_.values();
-  std::optional<std::string> obstacle;
-  while (!obstacle) {
-    replace();
-    counters_.note_new_stream(LOCKSTEP_BUG(client_repeat_counts_twice) ? seen : record_->counters);
-    obstacle = call.wait() ? send_record(call)
-                           : "No node could repeat it within " + to_string(call.timeout());
-  }
-  if (obstacle->empty()) {
-    unsent_pragmas_.clear();
-  } else {
-    end_on_server(false);
-    replace();
-    counters_.note_new_stream(seen);
-  }
-  return *obstacle;
-}
-
-// Returns what repeat() does, or nothing if another attempt may succeed. It sends one request at a
-// time, so that nothing runs after a result has differed.
-std::optional<std::string> Stream::send_record(Call& call) {
-  call.node.reset();
-  for (const Record::Entry& entry : record_->entries()) {
-    for (const Statement& each : entry.statements)
-      if (const std::string name = counters_.lost_in(each); !name.empty())
-        return "The client cannot repeat it, because it calls " + name + "()";
-    const bool is_first = &entry == record_->entries().data();
-    Sent sent;
-    if (is_first && !LOCKSTEP_BUG(client_repeat_omits_pragmas)) append_each(sent, record_->pragmas);
-    const std::size_t skipped = sent.size();
-    append_each(sent, entry.statements);
-    const Reply reply = call.send(Pipeline(baton_, sent));
-    if (reply.baton) note_stream(sent, reply, call);
-    if (reply.code == kClusterReplaced)
-      return "The client cannot repeat it, because " + reply.message;
-    if (reply.is_stream_lost) return std::nullopt;
-    if (is_first ? reply.is_transient() : reply.is_unsettled()) {
-      end_on_server(false);
-      return std::nullopt;
-    }
-    if (Record::digest_of(reply, skipped, counters_.values().last_insert_rowid) != entry.digest &&
-        !LOCKSTEP_BUG(client_repeat_not_compared))
-      return "When the client repeated it, its results differed" +
-             (reply.code.empty() ? "" : ": " + reply.message);
-    counters_.note(sent, reply, true);
-  }
-  return "";
 }
 
 // Tries only briefly, because the server ends a transaction whose client is silent.
