@@ -11,7 +11,7 @@ namespace lockstep::client {
 class Backoff {
  public:
   explicit Backoff(Duration timeout, Platform& platform = system_platform())
-      : platform_(platform), timeout_(timeout) {}
+      : platform_(&platform), timeout_(timeout) {}
 
   // Sleeps before the next attempt. Returns false if the time is up, or `stop` is readable.
   bool wait(int stop);
@@ -19,7 +19,7 @@ class Backoff {
   bool has_time();
 
  private:
-  Platform& platform_;
+  Platform* platform_;
   Duration timeout_;
   Duration pause_{};
   std::optional<TimePoint> deadline_;

@@ -113,9 +113,12 @@ Reply Call::post(const Pipeline& request, const std::string& key, Mode mode) {
     return reader.put(piece);
   };
   Endpoint& endpoint = cluster_.endpoint(*node);
+  std::function<bool()> when_late;
+  if (claim && !has_tried_early_claim_) when_late = [this] { return claim_early(); };
   const auto answer = mode == Mode::brief
                           ? endpoint.ask_briefly(std::move(http), receiver)
-                          : endpoint.ask(std::move(http), options_.waiting, is_shielded_, receiver);
+                          : endpoint.ask(std::move(http), options_.waiting, is_shielded_, receiver,
+                                         std::move(when_late));
   if (!answer) return reply_of(answer.error(), mode);
   cluster_.note(*node, *answer);
   if (cluster_id.empty()) cluster_id = header_of(*answer, "x-lockstep-cluster-id");

@@ -65,8 +65,8 @@ class Call {
   [[nodiscard]] std::string why_cancelled() const;
   [[nodiscard]] Duration timeout() const { return options_.timeout; }
 
-  // If a request of send() or commit() gets no response, this is called, and then dropped. It
-  // returns whether it has claimed the transaction.
+  // If a request of send() or commit() gets no response, this is called, and then dropped. It is
+  // also called while a response is late. It returns whether it has claimed the transaction.
   std::function<bool()> claim;
   bool has_tried_claim = false;
   std::optional<std::size_t> node;  // It gets the next attempt. Without one, the cluster chooses.
@@ -82,6 +82,7 @@ class Call {
   Reply attempt(const Pipeline& request, const std::string& key, Mode mode = Mode::commit);
   Reply post(const Pipeline& request, const std::string& key, Mode mode);
   Reply reply_of(const NetworkError& error, Mode mode);
+  bool claim_early();
   bool try_claim(const Reply& reply);
   Reply use_up(const std::string& key);
   Reply settle(const Pipeline& request, const std::string& key, const Reply& last);
@@ -93,6 +94,8 @@ class Call {
   CallOptions options_;
   Backoff backoff_;
   bool is_shielded_ = false;
+  bool has_tried_early_claim_ = false;
+  bool has_claimed_early_ = false;  // The last attempt was given up for that reason.
   std::string timed_out_;  // The error with which the caller's limit on silence has passed.
   std::string first_key_;  // See has_first_commit().
   std::set<std::size_t> silent_nodes_;

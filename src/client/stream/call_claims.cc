@@ -1,4 +1,5 @@
 // The requests of a claim, and the commit that follows one (docs/reference/claims.md).
+#include <tuple>
 #include <utility>
 
 #include "base/bugs.h"
@@ -6,7 +7,24 @@
 
 namespace lockstep::client {
 
+// A machine that has lost power resets no connection, and others would write long before its
+// silence is certain. The request stays open meanwhile, because the leader refuses the claim if the
+// node is only slow. That must not use up the claim for a real failure, or the time for it.
+bool Call::claim_early() {
+  has_tried_early_claim_ = true;
+  const auto before = std::tuple(node, backoff_, met_silence);
+  std::function<bool()> own = std::exchange(claim, nullptr);
+  has_claimed_early_ = own();
+  std::tie(node, backoff_, met_silence) = before;
+  if (!has_claimed_early_) claim = std::move(own);
+  return has_claimed_early_;
+}
+
 bool Call::try_claim(const Reply& reply) {
+  if (std::exchange(has_claimed_early_, false)) {
+    has_tried_claim = true;
+    return true;
+  }
   if (!reply.is_unanswered || !claim || is_cancelled()) return false;
   has_tried_claim = true;
   if (std::exchange(claim, nullptr)()) return true;

@@ -16,6 +16,9 @@ constexpr std::size_t kIdleSocketsMax = 32;  // Further ones are closed.
 constexpr int kDenialsBeforeLeaving = 2;
 // After this, a commit whose caller wants to stop counts as lost, and is settled by its key.
 constexpr Duration kShieldedWait = seconds(5);
+// A response is late after this and two round trips. A claim that is sent then still reaches
+// another node before that has elected a leader.
+constexpr Duration kLateAfter = milliseconds(200);
 constexpr std::string_view kClientOptions =
     "identity, writer, bytes, loss, parts, index, resume, c-api, claims";
 
@@ -132,8 +135,11 @@ Endpoint::Exchanged Endpoint::exchange(Channel& channel, Request request, Patien
                   options_.credentials);
   bool is_silence = false;
   note_silence(patience, is_silence);
+  const TimePoint start = platform_.now();
   auto answer = channel.connection->exchange(request, patience, receiver);
   if (answer) {
+    const Duration taken = platform_.now() - start;
+    channel.round_trip = std::min(taken, channel.round_trip.value_or(taken));
     note_answer(platform_.waiter(), *answer, address_);
     channel.token = header_of(*answer, "x-lockstep-node");
     return *std::move(answer);
@@ -157,7 +163,7 @@ Endpoint::Exchanged Endpoint::ask_briefly(Request request, const Receiver& recei
 }
 
 Endpoint::Exchanged Endpoint::ask(Request request, const Waiting& waiting, bool is_shielded,
-                                  const Receiver& receiver) {
+                                  const Receiver& receiver, std::function<bool()> when_late) {
   std::optional<Channel> channel = take_idle();
   if (!channel) {
     TRY_ASSIGN(channel, connect_and_identify(waiting));
@@ -167,14 +173,30 @@ Endpoint::Exchanged Endpoint::ask(Request request, const Waiting& waiting, bool 
   int denials = 0;
   // The response to a cancelled statement is needed if that had just finished: only its baton can
   // roll back a transaction that the request has begun.
-  const Patience patience{
+  Patience patience{
       .silence = waiting.silence.value_or(options_.node_timeout),
       .stop = waiting.stop,
       .waits_longer = [&] { return !waiting.silence && is_alive(channel->token, denials); },
       .after_stop = is_shielded ? kShieldedWait : options_.node_timeout / 3,
       .closes_at_stop = !is_shielded};
+  const Duration late = kLateAfter + 2 * channel->round_trip.value_or(options_.node_timeout);
+  const bool watches = when_late && !waiting.silence && late < options_.node_timeout;
+  // The wait is then cut into equal parts, of which the first ends when the response is late.
+  const std::int64_t parts = watches ? options_.node_timeout / late : 1;
+  std::int64_t parts_passed = 0;
+  if (watches) {
+    patience.silence = options_.node_timeout / parts;
+    patience.waits_longer = [&] {
+      if (++parts_passed == 1 && when_late()) return false;
+      note_statements(platform_.waiter());
+      return parts_passed % parts != 0 || is_alive(channel->token, denials);
+    };
+  }
   note_statements(platform_.waiter());
-  auto answer = exchange(*channel, std::move(request), patience, receiver);
+  auto answer = exchange(*channel, std::move(request), std::move(patience), receiver);
+  if (!answer && watches && answer.error().is_silence)
+    answer.error().cause.text = "no response from " + to_string(address_) + ": timed out after " +
+                                std::to_string(options_.node_timeout / milliseconds(1)) + " ms";
   keep(*std::move(channel));
   return answer;
 }

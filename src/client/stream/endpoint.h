@@ -59,9 +59,10 @@ class Endpoint {
   // Sends a request that a healthy node answers within node_timeout.
   Exchanged ask_briefly(Request request, const Receiver& receiver = {});
   // Sends statements. After `waiting.stop`, it waits a little longer for the response, and has the
-  // node end the statement unless that `is_shielded`.
-  Exchanged ask(Request request, const Waiting& waiting, bool is_shielded,
-                const Receiver& receiver);
+  // node end the statement unless that `is_shielded`. `when_late` is called once if the response is
+  // late, unless `waiting` has a limit of its own. If it returns true, the node counts as silent.
+  Exchanged ask(Request request, const Waiting& waiting, bool is_shielded, const Receiver& receiver,
+                std::function<bool()> when_late = {});
   // Closes the idle sockets to the node with this X-Lockstep-Node, or with "" all.
   void close_idle(const std::string& token);
 
@@ -70,7 +71,8 @@ class Endpoint {
  private:
   struct Channel {
     std::unique_ptr<Transport> connection;
-    std::string token;  // X-Lockstep-Node of its last response.
+    std::string token;                        // X-Lockstep-Node of its last response.
+    std::optional<Duration> round_trip = {};  // The time of its fastest exchange.
   };
   using Opened = std::expected<Channel, NetworkError>;
 
