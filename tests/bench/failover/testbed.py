@@ -119,6 +119,11 @@ class Testbed:
                 victim.send_signal(signal.SIGCONT)
             case "partition":
                 self._connected[victim].set()
+        if self.scenario.fault in ("freeze", "partition"):
+            # The node may still begin a transaction whose client has left. While that held the
+            # writer, the next round would have no transaction that could fail.
+            time.sleep(0.5)
+            self._write(self.roles()[0])
 
     @staticmethod
     def _write(node: Node) -> None:
