@@ -26,6 +26,7 @@ constexpr auto kBugRows = std::to_array<BugRow>({
 #include "base/bug_table/claims.inc"
 #include "base/bug_table/client.inc"
 #include "base/bug_table/consensus.inc"
+#include "base/bug_table/descriptions.inc"
 #include "base/bug_table/membership.inc"
 #include "base/bug_table/session_reads.inc"
 #include "base/bug_table/sql.inc"

@@ -22,6 +22,9 @@
 namespace lockstep::sql {
 
 using StreamId = std::uint64_t;
+// SQLite's schema cookie. A stream is told only that of a committed schema, because another schema
+// can get the cookie of one that is undone. No committed cookie repeats within a cluster.
+using SchemaVersion = std::uint32_t;
 
 inline constexpr char kWriteInReadOnly[] = "attempt to write in a read-only transaction";
 
@@ -93,6 +96,7 @@ struct StreamRead {
   std::optional<StatementOutcome> outcome = {};
   bool needs_writer = false;  // It would change something, and did not run.
   std::uint64_t digest = 0;   // Of the outcome, if there is a snapshot.
+  std::optional<SchemaVersion> schema_version = {};
 };
 
 // A statement that has run, with all that is needed to run it again and to compare the outcomes.
@@ -183,6 +187,7 @@ struct StreamWork {
   std::optional<std::uint32_t> ends_request = {};
   // If the job would then commit no page, it stores nothing and releases the executor instead.
   bool may_commit_empty = false;
+  bool wants_schema_version = false;  // See StreamProgress::schema_version.
 };
 
 struct ExecutedStatement {
@@ -224,6 +229,8 @@ struct StreamProgress {
   std::optional<CommandResult> known = {};  // What the lookup of the key found.
   bool is_fenced = false;
   bool is_empty_commit = false;  // See StreamWork::may_commit_empty.
+  // After the last statement, if that schema is committed and no private object can hide a table.
+  std::optional<SchemaVersion> schema_version = {};
   // Without the reads from a snapshot. A failed statement is listed only for a constraint error,
   // because OR FAIL keeps changes.
   std::vector<ObservedStatement> observed = {};

@@ -69,6 +69,15 @@ void Streams::execute(StreamId /*id*/, std::string /*command*/, StatementFn /*do
 bool Streams::has_used_writer(StreamId /*id*/) const {
   std::abort();
 }
+std::optional<wire::Stamp> Streams::last_stamp(StreamId /*id*/) const {
+  std::abort();
+}
+std::optional<Ticket> Streams::ticket(StreamId /*id*/) const {
+  std::abort();
+}
+std::optional<sql::SchemaVersion> Streams::schema_version(StreamId /*id*/) const {
+  std::abort();
+}
 void Streams::describe(StreamId /*id*/, std::string /*command*/, StatementFn /*done*/) {
   std::abort();
 }

@@ -81,7 +81,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     return {.own_commit = options_.own_commit,
             .origins = options_.c_api,
             .tickets = options_.claims && pipeline_.endpoint == Endpoint::pipeline,
-            .empty_commit = options_.empty_commit};
+            .empty_commit = options_.empty_commit,
+            .schema_version = names_schema_version()};
   }
 
   // Goes on until an operation has to wait, or all are done.
@@ -126,6 +127,10 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   Step& step() {
     CHECK(steps_.size() < operation().steps.size());
     return operation().steps[steps_.size()];
+  }
+
+  [[nodiscard]] bool names_schema_version() const {
+    return options_.c_api && pipeline_.endpoint == Endpoint::pipeline;
   }
 
   [[nodiscard]] bool is_autocommit() const {
@@ -383,6 +388,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     std::string head = response_head(pipeline_.endpoint, baton);
     if (options_.claims && keeps_stream_)
       append_claim_members(head, streams_.ticket(stream_), stamps_);
+    if (names_schema_version()) append_schema_version(head, streams_.schema_version(stream_));
     const bool is_long =
         body_.size() >= kOffloadBytes() || exchange_->request.body.size() >= kOffloadBytes();
     const bool needs_results = has_key_ && !has_stored_outcomes_;

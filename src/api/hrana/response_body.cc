@@ -56,6 +56,10 @@ void append_claim_members(std::string& head, const std::optional<node::Ticket>& 
   head += ',';
 }
 
+void append_schema_version(std::string& head, std::optional<sql::SchemaVersion> version) {
+  if (version) head += fmt::format(R"("schema_version":"{}",)", *version);
+}
+
 Response finished_response(std::string body) {
   std::int64_t status = 200;
   if (body.starts_with(kStatusMember))

@@ -25,6 +25,8 @@ std::string response_head(Endpoint endpoint, const std::optional<std::string>& b
 using ShownStamps = std::vector<std::pair<std::size_t, wire::Stamp>>;
 void append_claim_members(std::string& head, const std::optional<node::Ticket>& ticket,
                           const ShownStamps& stamps);
+// What the head of a pipeline gains with the option `c-api`.
+void append_schema_version(std::string& head, std::optional<sql::SchemaVersion> version);
 // The response with this head and results. Its status is 200, unless the statement of /v1/execute
 // has failed.
 Response finished_response(std::string body);

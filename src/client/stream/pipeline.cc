@@ -207,6 +207,7 @@ Result<Reply> ReplyReader::finish() {
   if (const Json& baton = member_of(body, "baton"); baton.kind == Json::Kind::string)
     reply.baton = baton.text;
   read_claim_members(body, reply);
+  reply.schema_version = integer_of(body.text_of("schema_version"));
   reply.results = std::move(results_);
   reply.has_run = true;
   return reply;

@@ -31,6 +31,9 @@ struct StatementResult {
   std::vector<std::string> parameters;
   bool is_read_only = false;
   bool is_explain = false;
+  // A Stream with a cache sets these two (statement_cache.h).
+  std::string scope;
+  bool is_remembered = false;
 };
 
 struct Counters {
@@ -60,8 +63,9 @@ struct Reply {
   std::string reason;  // X-Lockstep-Reason
   std::optional<std::string> baton;
   std::vector<StatementResult> results;
-  std::optional<bool> used_writer;   // Release 0.3.0 does not tell.
-  std::optional<Counters> counters;  // Release 0.5.0 does not tell.
+  std::optional<bool> used_writer;             // Release 0.3.0 does not tell.
+  std::optional<Counters> counters;            // Release 0.5.0 does not tell.
+  std::optional<std::int64_t> schema_version;  // After the last statement, if the server names it.
   // These two are for a claim (docs/reference/claims.md). The stamps are by statement.
   std::string ticket;
   std::map<std::size_t, std::string> stamps;

@@ -101,6 +101,8 @@ struct StepReply {
   // These two are for StepOptions::tickets, and travel in headers (step_link.cc).
   bool shows_stamps = false;  // The client gets the stamp of each statement that has used it.
   std::optional<Ticket> ticket = {};
+  // This is for StepOptions::schema_version, and travels in a header too.
+  std::optional<sql::SchemaVersion> schema_version = {};
 
   // These two are for every status, and are not encoded (step_position.h).
   bool is_confirmed = false;  // An entry that follows all that the step has seen is committed.

@@ -1,6 +1,7 @@
 #include "node/stream/step_link.h"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -23,6 +24,7 @@ constexpr char kOwnCommitHeader[] = "own-commit";
 constexpr char kOriginsHeader[] = "origins";
 constexpr char kTicketsHeader[] = "tickets";
 constexpr char kEmptyCommitHeader[] = "empty-commit";
+constexpr char kSchemaVersionHeader[] = "schema-version";  // That of a step is the option.
 constexpr char kStepReasonHeader[] = "reason";
 constexpr char kTicketHeader[] = "ticket";  // That of a step is its claim.
 constexpr char kStampsHeader[] = "stamps";  // It has a 1 for each statement that used its stamp.
@@ -34,6 +36,7 @@ void put_options(const StepOptions& options, wire::Forward& request) {
     request.headers.emplace_back(kOriginsHeader, "");
   if (options.tickets) request.headers.emplace_back(kTicketsHeader, "");
   if (options.empty_commit) request.headers.emplace_back(kEmptyCommitHeader, "");
+  if (options.schema_version) request.headers.emplace_back(kSchemaVersionHeader, "");
 }
 
 StepOptions options_in(const wire::Forward& request) {
@@ -43,6 +46,7 @@ StepOptions options_in(const wire::Forward& request) {
     options.origins |= name == kOriginsHeader;
     options.tickets |= name == kTicketsHeader;
     options.empty_commit |= name == kEmptyCommitHeader;
+    options.schema_version |= name == kSchemaVersionHeader;
   }
   return options;
 }
@@ -55,12 +59,20 @@ std::optional<Ticket> ticket_in(const StepHeaders& headers) {
   return std::nullopt;
 }
 
+std::optional<sql::SchemaVersion> decode_schema_version(std::string_view text) {
+  sql::SchemaVersion version = 0;
+  const auto [end, error] = std::from_chars(text.begin(), text.end(), version);
+  return error == std::errc() && end == text.end() ? std::optional(version) : std::nullopt;
+}
+
 // The members of a reply that no receipt needs, and that an earlier release could not decode.
 StepHeaders headers_of(const StepReply& reply) {
   StepHeaders headers;
   if (reply.status != StepReply::Status::done)
     headers.emplace_back(kStepReasonHeader, name_of(reply.error.reason));
   if (reply.ticket) headers.emplace_back(kTicketHeader, encode_ticket(*reply.ticket));
+  if (reply.schema_version)
+    headers.emplace_back(kSchemaVersionHeader, std::to_string(*reply.schema_version));
   if (reply.shows_stamps && std::ranges::any_of(reply.details, &StepReply::Details::uses_stamp)) {
     std::string& marks = headers.emplace_back(kStampsHeader, "").second;
     for (const StepReply::Details& details : reply.details) marks += details.uses_stamp ? '1' : '0';
@@ -73,6 +85,7 @@ void read_headers(const StepHeaders& headers, StepReply& reply) {
   std::optional<Reason> reason;
   for (const auto& [name, value] : headers) {
     if (name == kStepReasonHeader) reason = reason_named(value);
+    if (name == kSchemaVersionHeader) reply.schema_version = decode_schema_version(value);
     if (name != kStampsHeader || value.size() != reply.details.size()) continue;
     reply.shows_stamps = true;
     for (std::size_t i = 0; i < value.size(); ++i) reply.details[i].uses_stamp = value[i] == '1';

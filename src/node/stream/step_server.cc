@@ -286,6 +286,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   work->expects_transaction = step.expects_transaction;
   work->keeps_writer = step.is_handover() || (step.key && !step.commands.empty());
   work->is_observed = options_.observer != nullptr;
+  work->wants_schema_version = running.terms.options.schema_version && !step.commands.empty();
   if (!step.is_recorded || !step.may_record || step.state.has_connection)
     transaction.repeatable = sql::Repeatable::never;
   if (proposer_.has_waiting()) work->suspension = suspension_for(guest);

@@ -86,6 +86,7 @@ void StepServer::join_batch(Step&& step, Terms&& terms, StepFn&& done) {
   sql::BatchedStatement& statement = batched->statement;
   statement.state = &own.state;
   statement.is_observed = options_.observer != nullptr;
+  statement.wants_schema_version = batched->terms.options.schema_version;
   if (own.key) {
     statement.key = own.key->key;
     statement.key_digest = own.key->digest;

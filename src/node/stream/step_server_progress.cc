@@ -34,6 +34,7 @@ std::string beginning_of(const Blob& command) {
 
 StepReply done_reply(sql::StreamProgress& progress, const std::vector<wire::Stamp>& stamps) {
   StepReply reply{.state = std::move(progress.state), .in_transaction = progress.in_transaction};
+  reply.schema_version = progress.schema_version;
   for (sql::ExecutedStatement& executed : progress.executed) {
     reply.results.statements.push_back(std::move(executed.outcome.result));
     reply.details.push_back(

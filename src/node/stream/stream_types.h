@@ -77,10 +77,11 @@ struct IdempotencyKey {
 
 // What a request asks of the leader in each step. A leader of release 0.5.0 ignores it.
 struct StepOptions {
-  bool own_commit = false;    // An autocommit write shares its entry with no other request.
-  bool origins = false;       // A description has the origins of its columns.
-  bool tickets = false;       // An open transaction gets tickets and stamps (ticket.h).
-  bool empty_commit = false;  // A COMMIT that has changed nothing need not store its key.
+  bool own_commit = false;      // An autocommit write shares its entry with no other request.
+  bool origins = false;         // A description has the origins of its columns.
+  bool tickets = false;         // An open transaction gets tickets and stamps (ticket.h).
+  bool empty_commit = false;    // A COMMIT that has changed nothing need not store its key.
+  bool schema_version = false;  // See Streams::schema_version().
 };
 
 struct StreamRequest {

@@ -121,6 +121,11 @@ class Streams {
   [[nodiscard]] std::optional<wire::Stamp> last_stamp(StreamId id) const;
   // Likewise the ticket from the request's last step, if its transaction is still open.
   [[nodiscard]] std::optional<Ticket> ticket(StreamId id) const;
+  // The version of the schema after the request's last statement that SQLite has compiled. The
+  // writer names it only with StepOptions::schema_version. See sql::StreamProgress for when there
+  // is none. Precondition: the stream has a request.
+  [[nodiscard]] std::optional<sql::SchemaVersion> schema_version(StreamId id) const;
+  // It does not open the snapshot of a transaction.
   void describe(StreamId id, std::string command, StatementFn done);
   // `response` is stored with the key if the request has one and has committed something.
   void end_request(StreamId id, std::string response, RequestEndFn done);

@@ -165,6 +165,7 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
   if (progress.conflict) return end_stream(std::move(progress), StreamEnd::undo);
   if (progress.locked_row) return end_stream(std::move(progress), StreamEnd::suspend);
   progress.in_transaction = session_->in_transaction();
+  if (work.wants_schema_version) TRY(session_->note_schema_version(progress));
   const std::optional<CommandResult> outcomes =
       is_rolled_back ? std::nullopt : outcomes_of_request(work, progress);
   if (outcomes && work.may_commit_empty) {

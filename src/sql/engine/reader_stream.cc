@@ -166,6 +166,8 @@ Result<CommandResult> ConnectionReader::read_for_stream(const wire::Command& com
     read.digest = digest_of(outcome->result);
   }
   read.outcome = std::move(*outcome);
+  if (const std::optional<int> cookie = connection_->schema_pin().cookie())
+    read.schema_version = static_cast<SchemaVersion>(*cookie);
   return CommandResult{};
 }
 

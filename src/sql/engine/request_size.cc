@@ -33,11 +33,10 @@ Status RequestSize::begin(bool shares, bool counts_shared_pages) {
 // An open transaction keeps its pages in SQLite's cache, so the overlay does not show them. Such a
 // page is either in the journal, or was not in use before.
 Result<RequestSize::Reading> RequestSize::read() {
-  constexpr std::uint64_t kCookieAt = 40;
   Reading reading;
   if (!shares_) {
     std::array<char, 4> cookie{};
-    TRY(overlay_.read(kCookieAt, cookie));
+    TRY(overlay_.read(kSchemaCookieAt, cookie));
     reading.schema_cookie = big32(cookie.data());
     reading.written_pages = static_cast<std::int64_t>(overlay_.pages_written());
   } else if (counts_shared_pages_) {

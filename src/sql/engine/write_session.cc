@@ -44,6 +44,7 @@ Result<std::unique_ptr<WriteSession>> WriteSession::open(const Context& context,
 
 Status WriteSession::connect(CounterState counters) {
   concurrent_.reset();
+  schema_cookie_.reset();
   keys_.reset();
   runner_.reset();
   change_log_.reset();
@@ -64,6 +65,7 @@ Status WriteSession::connect(CounterState counters) {
   runner_->reserve_keys(&context_.reserved_keys);
   runner_->keep_versions(context_.versions);
   keys_.emplace(*connection_, context_.key_index, context_.options.keys);
+  schema_cookie_.emplace(*connection_, "PRAGMA main.schema_version");
   return {};
 }
 

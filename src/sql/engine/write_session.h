@@ -11,6 +11,7 @@
 
 #include "sql/changes/change_capture.h"
 #include "sql/changes/change_log.h"
+#include "sql/changes/host_statement.h"
 #include "sql/engine/request_size.h"
 #include "sql/exec/connection.h"
 #include "sql/exec/counters.h"
@@ -96,6 +97,8 @@ class WriteSession {
   // `progress.conflict` or `progress.locked_row`.
   Status run_for_stream(const StreamStatement& statement, const StreamWork& work,
                         StreamProgress& progress, Batch& batch);
+  // Sets `progress.schema_version` if the schema that the connection sees now may be named.
+  Status note_schema_version(StreamProgress& progress);
   Status roll_back();
   // The rest needs a connection that is in no transaction.
   bool take_changed_statistics() { return connection_->authorizer().take_changed_statistics(); }
@@ -160,10 +163,11 @@ class WriteSession {
   std::optional<ChangeLog> change_log_;
   std::optional<RequestRunner> runner_;
   std::optional<KeyedAnswers> keys_;
-  std::optional<std::uint32_t> pages_max_;  // As last set on the connection.
-  bool has_set_up_extensions_ = false;      // On this connection.
-  bool can_keep_settings_ = true;           // Those of the stream that has the connection.
-  CounterState counters_at_begin_;          // Of the shared transaction.
+  std::optional<HostStatement> schema_cookie_;  // Unlike the overlay, it sees an open transaction.
+  std::optional<std::uint32_t> pages_max_;      // As last set on the connection.
+  bool has_set_up_extensions_ = false;          // On this connection.
+  bool can_keep_settings_ = true;               // Those of the stream that has the connection.
+  CounterState counters_at_begin_;              // Of the shared transaction.
   // What the stream that has the connection has run. Absent unless it entered near the disk quota.
   std::optional<Deletion> deletion_;
   // Present while the stream that has the connection is concurrent.

@@ -72,6 +72,7 @@ Result<std::optional<CommandResult>> WriteSession::run_batched(const WriteReques
     progress.observed.push_back(
         {.command = std::string(request.command), .keys = std::move(trace.keys)});
   progress.executed.push_back({.outcome = std::move(outcome)});
+  if (statement.wants_schema_version) TRY(note_schema_version(progress));
   if (!key.key.empty() && !LOCKSTEP_BUG(batched_key_not_stored)) {
     auto stored = outcomes_to_store(statement.earlier_statements, progress.executed);
     if (!stored) return fail(kNeedsHold, "the statement has a long result");

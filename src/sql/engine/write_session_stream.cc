@@ -197,6 +197,21 @@ Result<ExecutedStatement> WriteSession::run_traced(const Blob& command, const wi
                            .uses_stamp = reads_clock || connection_->has_drawn_random()};
 }
 
+Status WriteSession::note_schema_version(StreamProgress& progress) {
+  // Within a transaction, only the authorizer knows of a new TEMP object.
+  const bool may_have_objects =
+      progress.state.has_connection || connection_->authorizer().changed_connection();
+  if (may_have_objects && !LOCKSTEP_BUG(temp_schema_has_version)) return {};
+  SchemaVersion version = 0;
+  TRY(schema_cookie_->run({}, [&version](sqlite3_stmt* row) {
+    version = static_cast<SchemaVersion>(sqlite3_column_int(row, 0));
+    return false;
+  }));
+  TRY_ASSIGN(const bool is_applied, context_.overlay.is_applied_schema(version));
+  if (is_applied || LOCKSTEP_BUG(uncommitted_schema_has_version)) progress.schema_version = version;
+  return {};
+}
+
 Status WriteSession::roll_back() {
   if (in_transaction()) TRY(connection_->run(HostSql::rollback));
   runner_->forget_undone_schema();

@@ -39,6 +39,8 @@ class SchemaPin {
   void end_hold();
   [[nodiscard]] bool is_held() const { return is_held_; }
 
+  // The cookie of the pinned schema, or nullopt unless the pin is taken.
+  [[nodiscard]] std::optional<int> cookie() const { return is_taken_ ? cookie_ : std::nullopt; }
   // How often the schema has been found changed.
   [[nodiscard]] std::uint64_t changes() const { return changes_; }
 

@@ -70,6 +70,15 @@ Result<std::uint64_t> Overlay::old_page_hash(std::uint32_t number) {
   return page_hash(number, page);
 }
 
+Result<bool> Overlay::is_applied_schema(std::uint32_t cookie) {
+  if (applied_cookie_ == cookie) return true;
+  if (applied_.state().pages == 0) return false;
+  Page page;
+  TRY(applied_.read_in(term_, 1, page));
+  applied_cookie_ = big32(page.data() + kSchemaCookieAt);
+  return applied_cookie_ == cookie;
+}
+
 Status Overlay::write(std::uint64_t offset, std::string_view bytes) {
   if (offset % kPageBytes != 0 || bytes.size() != kPageBytes)
     return fail(Errc::invalid, "the page size cannot be changed: it is always 4096 bytes");

@@ -44,6 +44,9 @@ class Overlay final : public env::File {
     return read(layers_.size() - 1, number, page);
   }
   Result<std::uint64_t> old_page_hash(std::uint32_t number);
+  // Whether the executor's current schema, which has this cookie, is the applied one. Every change
+  // raises the cookie, so equal cookies mean that no layer and no open transaction has one.
+  Result<bool> is_applied_schema(std::uint32_t cookie);
   // The first page after `number` that the top layer may have changed.
   [[nodiscard]] std::optional<std::uint32_t> next_changed(std::uint32_t number) const;
   // Zeroes the freelist leaves in the top layer. SQLite does not restore them in a rollback, so
@@ -80,7 +83,8 @@ class Overlay final : public env::File {
   const std::size_t memory_pages_;
   std::uint64_t pages_written_max_ = 0;
   std::uint64_t memory_bytes_max_ = UINT64_MAX;
-  std::deque<Layer> layers_;  // Never empty.
+  std::deque<Layer> layers_;                     // Never empty.
+  std::optional<std::uint32_t> applied_cookie_;  // As last read.
 };
 
 }  // namespace lockstep::sql

@@ -23,8 +23,10 @@ struct BatchedStatement {
   std::uint32_t earlier_statements = 0;
   std::string fence = {};  // With a key: the statement does not run if this other key is stored.
   bool is_observed = false;
+  bool wants_schema_version = false;
 
-  // The executor sets `state`, `executed`, `known`, `is_fenced` and `observed` at each run.
+  // The executor sets `state`, `executed`, `known`, `is_fenced`, `schema_version` and `observed` at
+  // each run.
   StreamProgress progress = {};
 };
 

@@ -17,6 +17,7 @@ inline constexpr std::size_t kJournalAt = 18;
 inline constexpr std::size_t kReservedAt = 20;
 inline constexpr std::size_t kPagesAt = 28;
 inline constexpr std::size_t kFreePagesAt = 36;
+inline constexpr std::size_t kSchemaCookieAt = 40;
 inline constexpr std::size_t kEncodingAt = 56;
 inline constexpr std::size_t kSqliteVersionAt = 96;
 inline constexpr std::uint32_t kUtf8 = 1;  // 0 is that of an empty database

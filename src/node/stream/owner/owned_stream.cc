@@ -296,9 +296,17 @@ void OwnedStream::retire() {
 
 // --- Reads
 
+// A description opens no snapshot. Otherwise a client that remembers descriptions would see other
+// rows than one that asks each time.
+bool OwnedStream::reads_from_snapshot() const {
+  if (!transaction_.is_reading()) return false;
+  return !statement_->only_describes() || LOCKSTEP_BUG(description_opens_snapshot) ||
+         (snapshot_ && snapshot_->phase == StreamSnapshot::Phase::open);
+}
+
 void OwnedStream::read() {
-  if (!services_.snapshots.is_held() || !transaction_.is_reading() || snapshot_)
-    return start_read();
+  request_->schema_version.reset();
+  if (!services_.snapshots.is_held() || !reads_from_snapshot() || snapshot_) return start_read();
   work_ = Work::snapshot;
   read_demand_ = std::make_shared<sql::Demand>();
   services_.snapshots.wait({statement_->started, read_demand_, [this] { resume_read(); }});
@@ -317,7 +325,8 @@ void OwnedStream::resume_read() {
 }
 
 void OwnedStream::start_read() {
-  if (transaction_.is_reading() && !snapshot_) {
+  const bool has_snapshot = reads_from_snapshot();
+  if (has_snapshot && !snapshot_) {
     snapshot_ = services_.snapshots.take();
     if (!snapshot_)
       return reply(std::unexpected(StreamError{
@@ -334,7 +343,7 @@ void OwnedStream::start_read() {
   services_.reader.run(
       {.command = statement_->command,
        .state = state_,
-       .snapshot = snapshot_ ? &*snapshot_ : nullptr,
+       .snapshot = has_snapshot ? &*snapshot_ : nullptr,
        .only_describes = statement_->only_describes(),
        .started = statement_->started,
        .demand = read_demand_,
@@ -368,6 +377,7 @@ void OwnedStream::on_read(Result<StreamReader::Outcome> outcome) {
                       services_.options.recorded_bytes_max);
   }
   state_ = std::move(read.state);
+  request_->schema_version = read.schema_version;
   StatementReply result = reply_of(std::move(*read.outcome));
   StatementFn done = end_statement(result);
   services_.table.end_event(*this);

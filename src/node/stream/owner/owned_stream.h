@@ -47,6 +47,9 @@ class OwnedStream {
   [[nodiscard]] std::optional<Ticket> ticket() const {
     return has_written() ? request_->ticket : std::nullopt;
   }
+  [[nodiscard]] std::optional<sql::SchemaVersion> schema_version() const {
+    return request_->schema_version;
+  }
   void begin_request(StreamRequest request);
   // `kind` is `statements` or `describe`.
   void submit(Step::Kind kind, std::string command, StatementFn done, LookAheadFn look_ahead,
@@ -113,6 +116,7 @@ class OwnedStream {
     bool has_stored_outcomes = false;
     std::optional<wire::Stamp> last_stamp = {};
     std::optional<Ticket> ticket = {};
+    std::optional<sql::SchemaVersion> schema_version = {};
     RequestEnd end = std::nullopt;
     RequestEndFn done = nullptr;  // Set by end_request().
     std::string response = {};    // To be stored with the key.
@@ -144,6 +148,7 @@ class OwnedStream {
   void release_snapshot();
   void release_leader();
 
+  [[nodiscard]] bool reads_from_snapshot() const;
   void read();
   void resume_read();
   void start_read();

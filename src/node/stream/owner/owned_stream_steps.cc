@@ -42,6 +42,7 @@ Step OwnedStream::make_step(Step::Kind kind) const {
 
 void OwnedStream::write() {
   if (request_->given.may_write) release_snapshot();
+  request_->schema_version.reset();
   if (!statement_->only_describes() && !LOCKSTEP_BUG(writer_use_not_reported))
     request_->has_used_writer = true;
   if (statement_->control == Control::begin_read_only) {
@@ -159,6 +160,7 @@ void OwnedStream::apply_done(const Step& step, StepReply reply, Term term) {
   if (step.commands.empty()) return;
   const std::size_t count = reply.details.size();
   request_->ticket = reply.ticket;
+  request_->schema_version = reply.schema_version;
   request_->last_stamp = shown_stamp(reply, 0);
   request_->has_stored_outcomes = step.ends_request && !reply.is_open;
   if (step.commands.size() > 1) request_->ahead_max = 2 * count;

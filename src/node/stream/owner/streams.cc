@@ -157,6 +157,10 @@ std::optional<Ticket> Streams::ticket(StreamId id) const {
   return stream(id).ticket();
 }
 
+std::optional<sql::SchemaVersion> Streams::schema_version(StreamId id) const {
+  return stream(id).schema_version();
+}
+
 std::shared_ptr<ReadSession> Streams::new_read_session(bool wants_session_reads,
                                                        std::optional<LogIndex> from_client) const {
   return std::make_shared<ReadSession>(wants_session_reads, from_client, parts_.gate.visible());
