@@ -10,6 +10,7 @@ Feature archive_feature();
 Feature backup_feature();
 Feature changes_feature();
 Feature client_feature();
+Feature descriptions_feature();
 Feature keys_feature();
 Feature lifecycle_feature();
 Feature loads_feature();
