@@ -83,7 +83,7 @@ func newCluster(config Config) *cluster {
 	for _, address := range config.Addresses {
 		n := &node{address: address, timeout: config.NodeTimeout}
 		n.checking, n.recent = make(chan struct{}, 1), map[string]healthCheck{}
-		n.headers = " HTTP/1.1\r\nHost: " + address + "\r\nX-Lockstep-Options: identity, writer, bytes, loss, parts, index, resume, c-api"
+		n.headers = " HTTP/1.1\r\nHost: " + address + "\r\nX-Lockstep-Options: identity, writer, bytes, loss, parts, index, resume, c-api, claims"
 		if config.User != "" {
 			n.headers += "\r\nAuthorization: Basic " + base64.StdEncoding.EncodeToString([]byte(config.User+":"+config.Password))
 		}
@@ -223,14 +223,21 @@ type backoff struct {
 	first    time.Time
 }
 
+// left follows a failure, and returns what remains of `limit` since the first one.
+func (b *backoff) left(limit time.Duration) time.Duration {
+	if b.first.IsZero() {
+		b.first = time.Now()
+	}
+	return limit - time.Since(b.first)
+}
+
 // wait pauses before the next attempt, except after the first failure. It returns false if the
 // context has ended, or if `limit` has passed since the first failure.
 func (b *backoff) wait(ctx context.Context, limit time.Duration) bool {
+	left := b.left(limit)
 	if b.failures++; b.failures == 1 {
-		b.first = time.Now()
 		return ctx.Err() == nil
 	}
-	left := limit - time.Since(b.first)
 	if left <= 0 {
 		return false
 	}

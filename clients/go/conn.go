@@ -99,7 +99,7 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	}
 	wasOpen, added := c.inTransaction(), 0
 	if c.tx.pending != "" {
-		statements, added = append([]statement{{sql: c.tx.pending, verb: verbBegin}}, statements...), 1
+		statements, added = append([]statement{{sql: c.tx.pending, verb: verbBegin, isDeferred: !c.tx.isReadOnly}}, statements...), 1
 	}
 	if !wasOpen {
 		c.tx = transaction{ctx: c.tx.ctx, bySavepoint: first == verbSavepoint}

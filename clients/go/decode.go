@@ -19,9 +19,14 @@ type reply struct {
 	err          *Error // Of the statement after those.
 	isAutocommit bool
 	isStored     bool   // It is the response to an earlier attempt with the same key.
+	isReplayed   bool   // The node has said so, which release 0.4.0 does not.
 	digest       uint64 // Of the statements' results, if they leave a transaction open.
 	// Whether a statement of the request, or of the open transaction, ran on the writer. Release 0.3.0 does not tell.
 	usedWriter, tellsWriter bool
+
+	// These are for a claim. The stamps are by the position of their statement.
+	ticket string
+	stamps map[int]string
 
 	last       table // The result of the last statement that succeeded.
 	changes    int64 // The rows that the last INSERT, UPDATE or DELETE changed. 0 if it failed.
@@ -56,6 +61,14 @@ func decodeReply(body []byte, parts *spool, statements []statement) (reply, erro
 		case "baton":
 			if !r.null() {
 				r.baton = string(r.text())
+			}
+		case "ticket":
+			r.ticket = string(r.text())
+		case "stamps":
+			r.stamps = map[int]string{}
+			for key := range r.members {
+				position := int(r.integer(key))
+				r.stamps[position] = string(r.text())
 			}
 		case "results":
 			for range r.elements {
@@ -334,5 +347,6 @@ func decodeFailure(address string, status int, body []byte) *Error {
 	case 301, 302, 307, 308, 400, 404, 405:
 		code = codeInvalid
 	}
-	return newError(code, "%s responded with status %d: %.200q", address, status, bytes.TrimSpace(body))
+	shown, _, _ := bytes.Cut(body, []byte(`"stamp`)) // A stamp has a seed of random().
+	return newError(code, "%s responded with status %d: %.200q", address, status, bytes.TrimSpace(shown))
 }

@@ -33,6 +33,7 @@ const (
 	codeBatonReused  = "BATON_REUSED"
 	codeBusy         = "SQLITE_BUSY"
 	codeChangesLost  = "CHANGES_LOST"
+	codeCommitted    = "ALREADY_COMMITTED"
 	codeConflict     = "SQLITE_BUSY_SNAPSHOT"
 	codeExpired      = "STREAM_EXPIRED"
 	codeInvalid      = "INVALID_REQUEST"
@@ -135,6 +136,11 @@ func (e *Error) isRollback() bool {
 }
 
 func (e *Error) isOverload() bool { return e.Code == codeBusy || e.Code == codeUnavailable }
+
+// isUnanswered reports that no response has arrived.
+func (e *Error) isUnanswered() bool {
+	return e.cause != nil && (e.Code == codeUnknown || e.Code == codeUnavailable)
+}
 
 // isFault reports that the cause is the cluster, the network or another transaction, and not the
 // request itself.

@@ -34,7 +34,7 @@ type httpConn struct {
 }
 
 // call is the head of a request. Empty headers are left out.
-type call struct{ target, key, clusterID, nodeToken, readLevel, position string }
+type call struct{ target, key, clusterID, nodeToken, readLevel, position, options string }
 
 func (n *node) dial(ctx context.Context) (*httpConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, n.timeout)
@@ -142,6 +142,7 @@ func (h *httpConn) send(c call, pieces ...[]byte) (response, error) {
 	out = appendHeader(out, "\r\nX-Lockstep-Node: ", c.nodeToken)
 	out = appendHeader(out, "\r\nX-Lockstep-Read-Level: ", c.readLevel)
 	out = appendHeader(out, "\r\nX-Lockstep-Position: ", c.position)
+	out = appendHeader(out, "\r\nX-Lockstep-Options: ", c.options)
 	if len(pieces) > 0 {
 		out = append(out, "\r\nContent-Type: application/json\r\nContent-Length: "...)
 		out = strconv.AppendInt(out, int64(length), 10)

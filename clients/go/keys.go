@@ -85,6 +85,15 @@ func (d *delivery) forgetKey() { d.key, d.mayHaveRun, d.mayHaveCommitted = "", f
 // useUpKey commits an empty transaction with the key. An earlier attempt may still be under way, and
 // must not commit after the client has been told an error or has sent another request in its place.
 func (s *stream) useUpKey(ctx context.Context, key string) *Error {
+	failure := s.commitNothing(ctx, key)
+	if failure != nil && failure.Code == codeKeyReused {
+		return newError(codeUnavailable, "the response to an earlier attempt is stored, and has not been fetched")
+	}
+	return failure
+}
+
+// commitNothing is the request of useUpKey. It fails with codeKeyReused if another request has the key.
+func (s *stream) commitNothing(ctx context.Context, key string) *Error {
 	if s.inTransaction {
 		s.abandon(true)
 	}
@@ -100,8 +109,5 @@ func (s *stream) useUpKey(ctx context.Context, key string) *Error {
 		}
 	}
 	own.abandon(true)
-	if failure.Code == codeKeyReused {
-		return newError(codeUnavailable, "the response to an earlier attempt is stored, and has not been fetched")
-	}
 	return failure
 }

@@ -9,6 +9,8 @@
 //     fenced the old stream. It keeps that key.
 //   - The old stream gets no other request that could commit it.
 //   - No recorded request can commit, even if its statements now have other results.
+//
+// claim.go repeats a transaction earlier, while its stream may still be there.
 
 package lockstep
 
@@ -36,6 +38,10 @@ type record struct {
 	// The counters that the stream lacked before the transaction, that the transaction has taken from
 	// before it, and that it has set.
 	lostCounters, usedCounters, setCounters counters
+
+	hasChangedRows bool
+	deferredBegin  string // The text of the first statement, if that is a deferred BEGIN.
+	run            run    // The first one, or the latest repeat that has succeeded.
 }
 
 type recordedRequest struct {
@@ -50,6 +56,9 @@ func (s *stream) record(d *delivery, answer *reply) {
 		// BEGIN EXCLUSIVE promises that no other transaction writes before it ends.
 		*r = record{isComplete: !d.statements[0].isExclusive, baton: d.baton, settings: s.settings,
 			bodies: keepIfSmall(r.bodies)[:0], requests: r.requests[:0], lostCounters: s.lostCounters}
+		if d.statements[0].isDeferred {
+			r.deferredBegin = d.statements[0].sql
+		}
 	}
 	// A COMMIT that has failed, or that a failure has skipped, might succeed in a repeat.
 	if len(r.bodies)+len(d.body) > recordBytesMax || (answer.err != nil && (d.mayCommit || answer.err.isFault())) {
@@ -58,6 +67,8 @@ func (s *stream) record(d *delivery, answer *reply) {
 	if r.isComplete {
 		r.usedCounters |= d.counters &^ r.setCounters
 		r.setCounters |= answer.setCounters()
+		r.hasChangedRows = r.hasChangedRows || answer.allChanges != 0
+		r.run.note(len(r.requests), answer)
 		r.bodies = append(r.bodies, d.body...)
 		r.requests = append(r.requests, recordedRequest{len(r.bodies), len(d.statements), answer.digest})
 	}
@@ -72,6 +83,9 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 	mayRepeat := d.continues && s.recorded.isComplete && !s.mayHaveTemp && !r.isOneShot && r.statements[0].verb != verbRollback
 	for repeats := 0; ; repeats++ {
 		d.mayRepeat = mayRepeat && repeats < repeatsMax
+		// Without a stored key, a lost response means a repeat. That must be possible, and is not
+		// worth the risk for a transaction that has reported changes.
+		d.mayCommitEmpty = d.mayRepeat && r.statements[len(r.statements)-1].verb == verbCommit && !s.recorded.hasChangedRows
 		answer, err := s.deliver(ctx, &d)
 		if !d.isLost || !d.mayRepeat {
 			if err == nil && s.inTransaction {
@@ -84,7 +98,7 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 			return reply{}, err
 		}
 		r.isLinearizable = true
-		d = delivery{request: r, key: d.key, body: d.body, counters: d.counters, continues: true, staysOnNode: true}
+		d = delivery{request: r, key: d.key, body: d.body, counters: d.counters, continues: true, staysOnNode: true, hasClaimed: d.hasClaimed}
 	}
 }
 
@@ -110,12 +124,9 @@ func (s *stream) repeat(ctx context.Context) (err error) {
 }
 
 func (s *stream) sendRecord(ctx context.Context) (isLost bool, err error) {
-	start := 0
+	var repeated run
 	for i, each := range s.recorded.requests {
-		d := delivery{request: request{statements: make([]statement, each.statements)}, continues: i > 0, staysOnNode: i > 0, isRepeat: true}
-		if d.body, start = s.recorded.bodies[start:each.end], each.end; i == 0 {
-			d.statements[0].verb, d.counters = verbBegin, s.recorded.usedCounters
-		}
+		d := s.recorded.delivery(i)
 		answer, err := s.deliver(ctx, &d)
 		answer.last.parts.close()
 		s.closeStray(ctx, &d)
@@ -128,6 +139,21 @@ func (s *stream) sendRecord(ctx context.Context) (isLost bool, err error) {
 			return false, newError(codeAborted, "the transaction was interrupted, and a repeat of its statements gave other results; "+
 				"it had no effect, so run it again (%s)", codeAborted)
 		}
+		repeated.note(i, &answer)
 	}
+	s.recorded.run = repeated
 	return false, nil
+}
+
+// delivery prepares the repeat of the request with this number.
+func (r *record) delivery(number int) delivery {
+	each, start := r.requests[number], 0
+	d := delivery{request: request{statements: make([]statement, each.statements)}, isRepeat: true}
+	if number == 0 {
+		d.statements[0].verb, d.counters = verbBegin, r.usedCounters
+	} else {
+		start, d.continues, d.staysOnNode = r.requests[number-1].end, true, true
+	}
+	d.body = r.bodies[start:each.end]
+	return d
 }

@@ -39,6 +39,7 @@ type statement struct {
 	tempName     string   // The TEMP object that it creates, or that it may drop.
 	dropsTemp    bool
 	isExclusive  bool     // It is BEGIN EXCLUSIVE.
+	isDeferred   bool     // It is a BEGIN that takes no lock and allows writes.
 	countsRows   bool     // It is an INSERT, UPDATE or DELETE, and so sets the count of changed rows.
 	inserts      bool     // It is an INSERT, and so may set last_insert_rowid().
 	usesCounters counters // Those that it calls before it has changed a row.
@@ -96,6 +97,9 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 	}
 	s.sql = scanner.Text[first.Start:previous.End()]
 	s.isExclusive = s.verb == verbBegin && head[1].Is("exclusive")
+	s.isDeferred = s.verb == verbBegin && !slices.ContainsFunc(head[1:], func(token sqltext.Token) bool {
+		return token.Text != "" && !token.Is("deferred", "transaction")
+	})
 	if first.Is("pragma") {
 		s.classifyPragma(head[:])
 	} else if first.Is("create", "drop") {

@@ -63,10 +63,12 @@ type delivery struct {
 	mayHaveRun       bool // An attempt has had no definite response.
 	mayHaveCommitted bool
 	staysOnNode      bool
+	mayCommitEmpty   bool   // The server need not store the key if the transaction has changed nothing.
 	baton            string // That of the last attempt.
 
 	mayRepeat  bool   // The transaction can be repeated if its stream is lost.
 	isLost     bool   // The transaction has ended with its stream, and can never commit.
+	hasClaimed bool   // The call has made its one claim, with or without success.
 	strayBaton string // Set if that stream's node is out of reach, and so may still have it.
 }
 
@@ -101,6 +103,13 @@ func (s *stream) deliver(ctx context.Context, d *delivery) (reply, error) {
 		}
 		if failure.reason == reasonKeyExpired {
 			failure = d.afterKeyExpiry(failure)
+		}
+		s.noteDoubt(d, failure)
+		if s.claim(ctx, d, failure) {
+			if d.mayHaveCommitted {
+				return s.commitAgain(ctx, d)
+			}
+			continue
 		}
 		if !s.prepareRepeat(d, failure) || !s.cluster.mayRepeat(ctx, &d.backoff) {
 			return reply{}, s.giveUp(ctx, d, failure)
@@ -137,13 +146,17 @@ func (s *stream) settle(d *delivery, answer *reply) bool {
 	return true
 }
 
-// prepareRepeat returns false if the failure is final.
-func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
+// noteDoubt records whether the failed attempt may have run.
+func (s *stream) noteDoubt(d *delivery, failure *Error) {
 	// A node that passes a request on to the stream's owner may be unable to look up its key.
 	isPassedOn := d.continues || s.mayHaveTemp
 	if !failure.isUnsent && (failure.Code == codeUnknown || (failure.isOverload() && isPassedOn)) {
 		d.mayHaveRun, d.mayHaveCommitted = true, d.mayCommit
 	}
+}
+
+// prepareRepeat returns false if the failure is final.
+func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	// A silent node may come back, and continue a transaction that holds the writer. So its stream is
 	// closed, which gives up the transaction unless it is committing.
 	isSilent := errors.Is(failure, errSilent)
@@ -203,7 +216,7 @@ func (s *stream) giveUp(ctx context.Context, d *delivery, failure *Error) error 
 		last = ctx.Err()
 	}
 	switch {
-	case d.mayHaveCommitted && failure.Code != "ALREADY_COMMITTED":
+	case d.mayHaveCommitted && failure.Code != codeCommitted:
 		return outcomeUnknown(last)
 	case last != error(failure):
 		return last
@@ -295,7 +308,11 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 		return reply{}, failure
 	}
 	d.baton = s.baton
-	return s.post(ctx, call{target: target, key: d.key, readLevel: s.readLevel(d)}, s.baton, d.body, d.statements, d.floors)
+	c := call{target: target, key: d.key, readLevel: s.readLevel(d)}
+	if d.mayCommitEmpty {
+		c.options = "empty-commit"
+	}
+	return s.post(ctx, c, s.baton, d.body, d.statements, d.floors)
 }
 
 // openStream sends a request without a baton. The server keeps nothing for the new stream.
@@ -382,7 +399,7 @@ func (s *stream) post(ctx context.Context, c call, baton string, requests []byte
 		s.temp.lose()
 	}
 	// Release 0.4.0 marks a stored response only by the lack of a baton.
-	answer.isStored = head.isReplayed || answer.baton == ""
+	answer.isStored, answer.isReplayed = head.isReplayed || answer.baton == "", head.isReplayed
 	if answer.err != nil {
 		answer.err.isStreamLost, answer.err.reason = head.isStreamLost, head.reason
 		answer.err.explainLargeResult()

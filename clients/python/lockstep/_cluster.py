@@ -53,14 +53,18 @@ class Backoff:
         self._deadline: float | None = None
         self._pause = 0.0
 
-    def next_pause(self) -> float | None:
-        """Returns the seconds to sleep before the next attempt, or None if the time is up."""
+    def seconds_left(self) -> float:
+        """Follows a failure. Returns 0 if the time is up, or if the call has been cancelled."""
         now = monotonic()
         if self._deadline is None:
             self._deadline = now + self.timeout
-        if now >= self._deadline or is_cancelled():
+        return 0 if is_cancelled() else max(0, self._deadline - now)
+
+    def next_pause(self) -> float | None:
+        """Returns the seconds to sleep before the next attempt, or None if the time is up."""
+        if not (left := self.seconds_left()):
             return None
-        pause = min(self._pause * _jitter.uniform(0.5, 1), self._deadline - now)
+        pause = min(self._pause * _jitter.uniform(0.5, 1), left)
         self._pause = min(max(2 * self._pause, 0.01), 0.5)
         return pause
 

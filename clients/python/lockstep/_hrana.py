@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Callable
 from json.encoder import encode_basestring  # type: ignore[attr-defined]
 from typing import Any
 
@@ -12,20 +13,25 @@ from ._errors import TRANSIENT_CODES, OutcomeUnknownError
 from ._http import NetworkError, Node, Response
 from ._identity import WrongChoice, WrongCluster
 from ._old_reasons import reason_in_message
-from ._spool import SpoolError, decode_json
+from ._spool import Spool, SpoolError, decode_json
 
 Result = dict[str, Any]  # Its "rows" are a list, or a Spool.
+# Is called if a request gets no response, and returns whether it has claimed the transaction.
+Claim = Callable[["Call"], bool]
 
 # After these codes, the same request may succeed later or on another node.
 UNSETTLED_CODES = ("OUTCOME_UNKNOWN", "UNAVAILABLE", "SQLITE_BUSY")
 # This code is the client's own. The request was not sent, because its cluster has been replaced.
 REPLACED = "CLUSTER_REPLACED"
+# So is this one. The transaction has moved to a new stream, to which the request must go again.
+CLAIMED = "CLAIMED"
 # This reason says that the server may have dropped the request's key, and so has run nothing.
 _KEY_EXPIRED = "key-expired"
 _KEY_REUSED = "IDEMPOTENCY_KEY_REUSED"
 _scan_json = json.JSONDecoder().raw_decode
 _CODES_OF_LOSS = ("STREAM_EXPIRED", "BATON_REUSED")
 _EMPTY_TRANSACTION = [b'{"sql":"BEGIN IMMEDIATE"}', b'{"sql":"COMMIT"}']
+_EMPTY_COMMIT_OPTION = b"X-Lockstep-Options: empty-commit\r\n"
 
 
 def format_request(baton: str | None, statements: list[bytes], closes: bool = False) -> bytes:
@@ -41,12 +47,17 @@ def format_request(baton: str | None, statements: list[bytes], closes: bool = Fa
         b',{"type":"close"}' if closes else b"")
 
 
+def with_member(json_object: bytes, name: bytes, text: str) -> bytes:
+    """Adds a member to a request or a statement."""
+    return b'{"%b":%b,%b' % (name, encode_basestring(text).encode(), json_object[1:])
+
+
 class Reply:
     """The results of the statements that succeeded, and the error that stopped the rest."""
 
     __slots__ = ("baton", "results", "code", "message", "has_run", "in_transaction",
                  "used_writer", "is_stream_lost", "size", "reason", "is_replayed", "extended_code",
-                 "has_new_stream")
+                 "has_new_stream", "is_unanswered", "ticket", "stamps")
 
     def __init__(self, code: str = "", message: str = "") -> None:
         self.baton: str | None = None
@@ -62,6 +73,10 @@ class Reply:
         self.has_new_stream = False  # The baton continues a lost stream, even if nothing failed.
         self.reason = ""  # Why the stream or transaction ended.
         self.is_replayed = False
+        self.is_unanswered = False  # No response has arrived.
+        # These two are for a claim. The stamps are by the position of their statement, as text.
+        self.ticket = ""
+        self.stamps: dict[str, str] | None = None
 
     @property
     def is_intended(self) -> bool:
@@ -81,7 +96,7 @@ def _last_rows(body: bytes) -> bytes:
     return text[:_scan_json(text)[1]].encode()
 
 
-def _parse(node: Node, response: Response) -> Reply:
+def _parse(node: Node, response: Response, spools_rows: bool) -> Reply:
     reply = Reply()
     try:
         body = decode_json(response.body.decode())
@@ -91,6 +106,7 @@ def _parse(node: Node, response: Response) -> Reply:
         reply.baton, reply.has_run, reply.size = body["baton"], True, len(response.body)
         reply.in_transaction = not state["response"]["is_autocommit"]
         reply.used_writer = state["response"].get("used_writer")
+        reply.ticket, reply.stamps = body.get("ticket", ""), body.get("stamps")
         reply.has_new_stream = b"\r\nx-lockstep-stream: lost" in response.head
         error = first.get("error")
         if error is None and first["response"]["type"] == "execute":
@@ -103,17 +119,18 @@ def _parse(node: Node, response: Response) -> Reply:
             reply.code, reply.message = error["code"], error["message"]
             reply.extended_code = error.get("extended_code")
             reply.is_stream_lost = reply.code in _CODES_OF_LOSS or reply.has_new_stream
-        elif response.parts:
-            response.parts.add(_last_rows(response.body))
-            reply.results[-1]["rows"] = response.parts
-            reply.size += response.parts.size
+        elif response.parts or spools_rows:
+            parts = reply.results[-1]["rows"] = response.parts or Spool()
+            parts.add(_last_rows(response.body))
+            reply.size += parts.size
         return reply
     except (ValueError, LookupError, TypeError, AttributeError):
         # A proxy's error page does not tell whether the node got the request.
         is_refusal = 300 <= response.status < 500 and response.status != 408
+        shown = response.body.partition(b'"stamp')[0][:200]  # A stamp has a seed of random().
         return Reply("NOT_LOCKSTEP" if is_refusal else "OUTCOME_UNKNOWN",
                      f"{node.url} responded with status {response.status} and "
-                     f"{response.body[:200]!r}, which is not a response of Lockstep's protocol")
+                     f"{shown!r}, which is not a response of Lockstep's protocol")
 
 
 def _reason(reply: Reply, response: Response) -> str:
@@ -134,18 +151,25 @@ class Call:
         self.backoff = backoff
         self.met_silence = False  # An attempt has waited for node_timeout in vain.
         self.is_in_doubt = False  # The time is up for reads of which an attempt may have run.
+        self.spools_rows = False  # The last result becomes a Spool, even if it is not in parts.
+        self.has_tried_claim = False
+        # If this is set, commit() has returned CLAIMED, and the old stream may still commit with
+        # this key. The same statements must then go to commit_again().
+        self.first_key = b""
         self._cluster = cluster
         self._reads_in_session = reads_in_session
         self._tls_refusals: set[Node] = set()
 
-    def _post(self, node: Node, request: bytes, cluster_id: str, key: bytes) -> Response:
+    def _post(self, node: Node, request: bytes, cluster_id: str, key: bytes,
+              may_be_empty: bool) -> Response:
         """Only the first attempt reads at the session level, so every repeat is linearizable."""
         ticket = _session.begin(cluster_id, self._reads_in_session)
         self._reads_in_session = False
+        headers = ticket.headers + _EMPTY_COMMIT_OPTION if may_be_empty else ticket.headers
         response, may_have_run = None, True
         try:
             response = node.post(b"/v3/pipeline", request, cluster_id, key, may_be_slow=True,
-                                 headers=ticket.headers)
+                                 headers=headers)
             return response
         except NetworkError as error:
             may_have_run = error.was_sent
@@ -154,7 +178,8 @@ class Call:
             if may_have_run:
                 _session.end(ticket, cluster_id, response)
 
-    def attempt(self, request: bytes, key: bytes = b"", is_quick: bool = False) -> Reply:
+    def attempt(self, request: bytes, key: bytes = b"", is_quick: bool = False,
+                may_be_empty: bool = False) -> Reply:
         """A quick request, such as a rollback, gets neither a session's position nor extra time."""
         cluster, identity = self._cluster, self._cluster.identity
         try:
@@ -170,8 +195,8 @@ class Call:
         is_silence, response = False, None
         try:
             response = (node.post(b"/v3/pipeline", request, current, may_be_slow=False)
-                        if is_quick else self._post(node, request, current, key))
-            reply = _parse(node, response)
+                        if is_quick else self._post(node, request, current, key, may_be_empty))
+            reply = _parse(node, response, self.spools_rows)
             reply.reason = _reason(reply, response) if reply.code else ""
             reply.is_replayed = reply.has_run and response.header("x-lockstep-replayed") == "true"
             cluster.keys.note(response)
@@ -194,6 +219,7 @@ class Call:
                 is_final = len(self._tls_refusals) == len(cluster.nodes)
                 reply = Reply("TLS_REFUSED" if is_final else reply.code,
                               f"{error}; check tls, ca_file, cert_file and key_file")
+            reply.is_unanswered = reply.code != "TLS_REFUSED"
         if reply.code in ("OUTCOME_UNKNOWN", "UNAVAILABLE", "TRANSACTION_ABORTED", "SQLITE_BUSY"):
             token = response.header("x-lockstep-node") if response else ""
             if is_silence or not (is_cancelled() or reply.reason == _KEY_EXPIRED):
@@ -203,13 +229,15 @@ class Call:
                 self.node = None
         return reply
 
-    def send(self, request: bytes) -> Reply:
+    def send(self, request: bytes, claim: Claim | None = None) -> Reply:
         """Sends a request that cannot commit.
 
         Repeating it is safe in a transaction too, because the server accepts a baton only once.
         """
         while True:
             reply = self.attempt(request)
+            if claim and self._try_claim(claim, reply):
+                return Reply(CLAIMED)
             if reply.has_run or reply.code not in UNSETTLED_CODES:
                 return reply
             if not self.backoff.wait():
@@ -239,8 +267,12 @@ class Call:
                 return Reply("OUTCOME_UNKNOWN", reply.message) if is_in_doubt else reply
             self.node = None
 
-    def commit(self, request: bytes, in_transaction: bool) -> Reply:
-        """Sends a request that can commit. An error in the reply is final for all attempts."""
+    def commit(self, request: bytes, in_transaction: bool, claim: Claim | None = None,
+               may_be_empty: bool = False) -> Reply:
+        """Sends a request that can commit. An error in the reply is final for all attempts.
+
+        With `may_be_empty`, the server stores no key if the transaction has changed nothing.
+        """
         while self._cluster.keys.is_stale and not in_transaction:
             reply = self.attempt(format_request(None, [], closes=True), is_quick=True)
             if reply.code not in UNSETTLED_CODES:
@@ -251,7 +283,7 @@ class Call:
         is_in_doubt = False
         failure: Reply | None = None  # The request's last error of its own.
         while True:
-            reply = self.attempt(request, key)
+            reply = self.attempt(request, key, may_be_empty=may_be_empty)
             code = reply.code
             if reply.reason == _KEY_EXPIRED:
                 if is_in_doubt:
@@ -273,6 +305,9 @@ class Call:
                     failure = reply
                 if not is_in_doubt or has_used_baton or self._revoke(key, failure):
                     return failure
+            if claim and self._try_claim(claim, reply):
+                self.first_key = key if is_in_doubt else b""
+                return Reply(CLAIMED)
             if not self.backoff.wait():
                 if is_in_doubt and is_cancelled():
                     self._settle(key)
@@ -281,6 +316,66 @@ class Call:
                 return reply
             if reply.has_run:
                 self.node = None
+
+    def _try_claim(self, claim: Claim, reply: Reply) -> bool:
+        if not reply.is_unanswered or self.has_tried_claim or not self.backoff.seconds_left():
+            return False
+        self.has_tried_claim = True
+        if claim(self):
+            return True
+        self.node = None
+        return False
+
+    def open_claim(self, request: bytes, lost: Node) -> Reply:
+        """Sends the first request of a claim to the next node after `lost` that takes it.
+
+        Looking for the leader would take until the election is over, and lose the first place.
+        """
+        nodes = self._cluster.nodes
+        position = nodes.index(lost)
+        for self.node in nodes[position + 1:] + nodes[:position]:
+            if (reply := self.continue_claim(request)).code != "UNAVAILABLE":
+                break
+        return reply
+
+    def continue_claim(self, request: bytes) -> Reply:
+        """Sends a request of a claim, at most once."""
+        if not self.backoff.seconds_left():
+            return Reply("UNAVAILABLE", "the call has ended")
+        return self.attempt(request)
+
+    def commit_again(self, request: bytes) -> Reply:
+        """Makes one attempt on the claim's stream. If `first_key` stays set, call settle_both().
+
+        The first commit is stopped only by its key. So this one must have that key, and must store
+        it even if it changes nothing.
+        """
+        reply = self.attempt(request, self.first_key)
+        if not reply.code or reply.is_replayed or reply.code == "ALREADY_COMMITTED":
+            self.first_key = b""
+        return reply
+
+    def settle_both(self, request: bytes, last: Reply) -> Reply:
+        """Follows the error `last` of commit_again(), and the rollback of that transaction.
+
+        Returns the stored response if either commit has taken effect, or STREAM_EXPIRED if neither
+        ever will. Looking the key up would fence only one of the streams, so this uses the key up.
+        """
+        key, self.first_key = self.first_key, b""
+        while True:
+            self.node = None
+            reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
+            if not reply.code:
+                reply = Reply("STREAM_EXPIRED", last.message)
+                reply.reason = last.reason  # An intended end must keep the caller from a repeat.
+                return reply
+            if reply.code == _KEY_REUSED:
+                reply = self.attempt(request, key)
+                if reply.is_final or reply.code == "ALREADY_COMMITTED":
+                    return reply
+            if reply.code not in TRANSIENT_CODES or reply.reason == _KEY_EXPIRED or (
+                    not self.backoff.wait()):
+                raise self._unknown(last)
 
     def _make_key(self) -> bytes:
         return self._cluster.keys.make(self.cluster_id or self._cluster.identity.id)

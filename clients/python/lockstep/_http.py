@@ -29,7 +29,8 @@ _PIECE_BYTES_MAX = 1 << 20
 _DENIALS_BEFORE_LEAVING = 2
 # A cancelled request waits for its response for this part of node_timeout, by default for 1 s.
 _WAIT_AFTER_CANCELLATION = 1 / 3
-_OPTIONS = b"X-Lockstep-Options: identity, writer, bytes, loss, parts, index, resume, c-api\r\n"
+_OPTIONS = (b"X-Lockstep-Options: identity, writer, bytes, loss, parts, index, resume, c-api, "
+            b"claims\r\n")
 _STATUS = re.compile(rb"http/1\.[01] ([2-5][0-9][0-9])[ \r]")
 _LENGTH = re.compile(rb"\r\ncontent-length:[ \t]*([0-9]{1,18})[ \t]*\r\n")
 _CHUNK_SIZE = re.compile(rb"[0-9a-fA-F]{1,15}(?=;|\Z)")

@@ -2,6 +2,9 @@
 
 A transaction whose stream is lost runs again on a new stream. If every hash is the same, the
 application would have sent the same statements had it begun then, so it can continue.
+
+A claim (docs/reference/claims.md) is such a repeat that goes before other writes, and gets the
+times and random values of the first run.
 """
 from __future__ import annotations
 
@@ -10,7 +13,7 @@ import marshal
 from typing import Any, NamedTuple
 
 from ._clock import monotonic
-from ._hrana import Reply
+from ._hrana import Reply, with_member
 from ._spool import Spool
 from ._sql import Kind, Sql, Statement
 
@@ -24,6 +27,7 @@ _IDLE_MAX = 60.0
 _REPEATABLE_CODES = frozenset({
     "", "RESPONSE_TOO_LARGE", "SQLITE_AUTH", "SQLITE_CONSTRAINT", "SQLITE_ERROR", "SQLITE_MISMATCH",
     "SQLITE_MISUSE", "SQLITE_RANGE", "SQLITE_READONLY", "SQLITE_TOOBIG"})
+_BEGIN_IMMEDIATE = b'{"sql":"BEGIN IMMEDIATE"}'
 
 
 def is_recordable(sql: Sql) -> bool:
@@ -36,16 +40,51 @@ class Request(NamedTuple):
     statements: list[Statement]
     rowid_before: int
     seen: list[Any] | bytes  # What _observe() returned, or its hash.
+    has_parts: bool  # The last rows were a Spool, whose hash is not that of a list.
 
     def is_matched_by(self, reply: Reply, skipped: int) -> bool:
         digest = self.seen if isinstance(self.seen, bytes) else _digest(self.seen)
         return _digest(_observe(reply, skipped, self.rowid_before)[0]) == digest
 
 
+class Start(NamedTuple):
+    """The connection before the transaction's first request."""
+
+    baton: str | None
+    settings: list[Statement]
+    unsent_settings: list[Statement]  # The baton lacks these.
+
+
+class Run:
+    """What a claim needs from the transaction's latest run: its ticket and its stamps."""
+
+    def __init__(self) -> None:
+        self.ticket = ""  # Without one, the transaction cannot be claimed.
+        self._stamps: dict[tuple[int, int], str] = {}  # By request and statement.
+
+    def note(self, number: int, reply: Reply, skipped: int) -> None:
+        """Takes the reply to the request with this number, which began with `skipped` PRAGMAs."""
+        self.ticket = reply.ticket or self.ticket
+        if reply.stamps:
+            for position, stamp in reply.stamps.items():
+                self._stamps[number, int(position) - skipped] = stamp
+
+    def stamped(self, number: int, request: Request) -> list[bytes]:
+        """Returns the statements of a request as a claim sends them."""
+        statements = [json for _, json in request.statements]
+        # A claim takes the writer at once, because its reads would otherwise wait for a leader.
+        if number == 0 and request.statements[0][0].kind is Kind.BEGIN_DEFERRED:
+            statements[0] = _BEGIN_IMMEDIATE
+        return [with_member(json, b"stamp", stamp) if (stamp := self._stamps.get((number, index)))
+                else json for index, json in enumerate(statements)]
+
+
 class Record:
-    def __init__(self, settings: list[Statement], last_rowid: int) -> None:
-        self.settings = settings  # The connection's PRAGMAs when the transaction began.
+    def __init__(self, start: Start, last_rowid: int) -> None:
+        self.start = start
         self.requests: list[Request] = []
+        self.run = Run()
+        self.has_changed_rows = False
         self._last_rowid = last_rowid
         self._size = self._reply_bytes = 0
         self._active_at = monotonic()
@@ -70,9 +109,13 @@ class Record:
             return False
         seen, rowid = _observe(reply, skipped, self._last_rowid)
         self._reply_bytes += reply.size
+        self.run.note(len(self.requests), reply, skipped)
+        self.has_changed_rows = self.has_changed_rows or any(
+            [result["affected_row_count"] for result in reply.results])
         self.requests.append(Request(
             statements, self._last_rowid,
-            seen if self._reply_bytes <= _UNHASHED_BYTES_MAX else _digest(seen)))
+            seen if self._reply_bytes <= _UNHASHED_BYTES_MAX else _digest(seen),
+            isinstance(seen[-1][0], Spool)))
         self._last_rowid, self._active_at = rowid, monotonic()
         return True
 

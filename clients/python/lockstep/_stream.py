@@ -1,12 +1,13 @@
 """The state of one connection: its stream, its transaction and its PRAGMAs.
 
 A stream that is lost is replaced by a new one with the same PRAGMAs, on which its open transaction
-is repeated. A transaction that is lost for good refuses statements until it is ended, so that its
-rest never commits by itself.
+is repeated. While the fate of the stream is unknown, the repeat is a claim. A transaction that is
+lost for good refuses statements until it is ended, so that its rest never commits by itself.
 """
 from __future__ import annotations
 
 import contextlib
+import copy
 import os
 from collections.abc import Callable
 from contextvars import ContextVar
@@ -16,9 +17,10 @@ from ._cluster import Cluster, ClusterBackoff
 from ._counters import Counters
 from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
                       RetryableError, server_error)
-from ._hrana import REPLACED, UNSETTLED_CODES, Call, Reply, Result, format_request
+from ._hrana import (CLAIMED, REPLACED, UNSETTLED_CODES, Call, Reply, Result, format_request,
+                     with_member)
 from ._http import Node
-from ._record import Record, is_recordable
+from ._record import Record, Run, Start, is_recordable
 from ._sql import Kind, Sql, Statement, parse
 
 _ROLLBACK = b'{"sql":"ROLLBACK"}'
@@ -197,10 +199,17 @@ class Stream:
             settings = list(self._unsent_settings.values())
             sent = [self._unsent_begin, *statements] if self._unsent_begin else statements
             request = format_request(self._baton, [json for _, json in settings + sent])
+            record = self._record if was_open else None
+            claim = self._claim if record and record.run.ticket else None
             if not commits:
-                reply = call.send(request)
+                reply = call.send(request, claim)
+            elif call.first_key:
+                reply = self._commit_again(request, call)
             elif not only_reads:
-                reply = call.commit(request, was_open)
+                # Without a stored key, a lost response means a repeat. That must be possible, and
+                # is not worth the risk for a transaction that has reported changes.
+                reply = call.commit(request, was_open, claim, may_be_empty=bool(
+                    record and not record.has_changed_rows and sent[-1][0].kind is Kind.COMMIT))
             elif not self._has_objects:
                 reply = call.read(request)
             else:
@@ -208,6 +217,8 @@ class Stream:
                 # baton is accepted once and the stream's loss is an error, so none can run twice.
                 reply = call.send(request)
                 call.is_in_doubt = not reply.has_run and reply.code in UNSETTLED_CODES
+            if reply.code == CLAIMED:
+                continue
             if reply.code == REPLACED:
                 self._replace()
                 call.cluster_id = ""
@@ -225,8 +236,12 @@ class Stream:
                              f"{_STREAM_LOST}. {obstacle}. Run it again")
             done = reply.results[len(settings) + len(sent) - len(statements):]
             is_transient = reply.code in TRANSIENT_CODES
+            baton = self._baton
             self._note(reply, call, is_transient)
-            self._note_in_record(sent, reply, len(settings), was_open)
+            if not was_open and reply.has_run and self._is_open:
+                self._record = Record(Start(baton, list(self._settings.values()), settings),
+                                      self.counters.last_rowid)
+            self._note_in_record(sent, reply, len(settings))
             if was_open or not is_transient or commits:
                 self._note_results(statements, done)
                 results += done
@@ -263,34 +278,88 @@ class Stream:
         self._replace()
         return obstacle
 
-    def _send_record(self, record: Record, call: Call) -> None:
-        """Sends one request at a time, so that nothing runs after a result has differed."""
-        settings, call.node = record.settings, None
-        for request in record.requests:
-            if name := self.counters.find_lost(request.statements):
+    def _claim(self, call: Call) -> bool:
+        """Continues the transaction at another node, although its stream may still be there."""
+        record, owner = self._record, self._owner
+        if not record or not owner or len(self.cluster.nodes) == 1:
+            return False
+        return_to_stream = self._save_stream()
+        try:
+            self._baton, self._is_open = record.start.baton, False
+            self._send_record(record, call, owner)
+        except BaseException as error:
+            return_to_stream()
+            if isinstance(error, _Mismatch):
+                return False
+            raise
+        return True
+
+    def _commit_again(self, request: bytes, call: Call) -> Reply:
+        """Two streams have the transaction, and the commit of the old one is in doubt."""
+        reply = call.commit_again(request)
+        if not call.first_key:
+            return reply
+        return_to_stream = self._save_stream()
+        if reply.baton:
+            self._note_stream(reply, call)
+        return_to_stream()  # Using the key up needs the writer, which a failed COMMIT can hold.
+        return call.settle_both(request, reply)
+
+    def _save_stream(self) -> Callable[[], None]:
+        """Returns a function that rolls back the stream of that time, and restores this state."""
+        saved = (self._baton, self._owner, self._cluster_id, self._is_open,
+                 dict(self._unsent_settings), copy.deepcopy(self.counters))
+
+        def restore() -> None:
+            try:
+                self._end_on_server()
+            finally:
+                (self._baton, self._owner, self._cluster_id, self._is_open, self._unsent_settings,
+                 self.counters) = saved
+        return restore
+
+    def _send_record(self, record: Record, call: Call, lost_owner: Node | None = None) -> None:
+        """Sends one request at a time, so that nothing runs after a result has differed.
+
+        With `lost_owner`, it makes a claim. That starts from the baton before the transaction,
+        which has the PRAGMAs and the counters.
+        """
+        start, run, call.node = record.start, Run(), None
+        settings = [json for _, json in (start.unsent_settings if lost_owner else start.settings)]
+        for number, request in enumerate(record.requests):
+            if not lost_owner and (name := self.counters.find_lost(request.statements)):
                 raise _Mismatch(f"The client cannot repeat it, because it calls {name}()")
-            reply = call.send(format_request(
-                self._baton, [json for _, json in settings + request.statements]))
+            body = format_request(self._baton, settings + (
+                record.run.stamped(number, request) if lost_owner
+                else [json for _, json in request.statements]))
+            call.spools_rows = request.has_parts  # The writer sends no result in parts.
+            if not lost_owner:
+                reply = call.send(body)
+            elif number == 0:
+                reply = call.open_claim(with_member(body, b"claim", record.run.ticket), lost_owner)
+            else:
+                reply = call.continue_claim(body)
+            call.spools_rows = False
             if reply.baton:
                 self._note_stream(reply, call)
             if reply.code == REPLACED:
                 raise _Mismatch(f"The client cannot repeat it, because {reply.message}")
-            passing = TRANSIENT_CODES if request is record.requests[0] else UNSETTLED_CODES
+            passing = TRANSIENT_CODES if number == 0 else UNSETTLED_CODES
             if reply.is_stream_lost or reply.code in passing:
                 raise _Mismatch("", reply.is_stream_lost)
             if not request.is_matched_by(reply, len(settings)):
                 raise _Mismatch("When the client repeated it, its results differed"
                                 + (f": {reply.message}" if reply.code else ""))
-            self._note_results(request.statements, reply.results[len(settings):])
+            if not lost_owner:
+                self._note_results(request.statements, reply.results[len(settings):])
+            run.note(number, reply, len(settings))
             settings = []
+        record.run = run
 
-    def _note_in_record(self, sent: list[Statement], reply: Reply, skipped: int,
-                        was_open: bool) -> None:
+    def _note_in_record(self, sent: list[Statement], reply: Reply, skipped: int) -> None:
         if not self._is_open or self._has_objects:
             self._record = None
         elif reply.has_run:
-            if not was_open:
-                self._record = Record(list(self._settings.values()), self.counters.last_rowid)
             # A commit that has failed a deferred constraint could succeed if it were repeated.
             has_failed_commit = reply.code and sent[-1][0].kind in (Kind.COMMIT, Kind.RELEASE)
             if self._record and (has_failed_commit or not self._record.add(sent, reply, skipped)):
