@@ -59,7 +59,7 @@ func (n *node) ask(ctx context.Context, c call, body ...[]byte) (head response, 
 type choice struct {
 	node     *node
 	isLeader bool
-	isBest   bool  // It is the leader, or with session reads the first address, so no lookup could improve it.
+	isBest   bool  // It is the leader, or with PreferFirst the first address, so no lookup could improve it.
 	usesMax  int64 // For any other node.
 	uses     atomic.Int64
 	failed   atomic.Bool
@@ -96,7 +96,7 @@ func newCluster(config Config) *cluster {
 		c.nodes = append(c.nodes, n)
 	}
 	if config.ReadLevel == readSession {
-		c.session = new(session.Tracker)
+		c.session, c.config.PreferFirst = new(session.Tracker), true
 	}
 	c.config.Password = ""
 	c.id.Store("")
@@ -107,7 +107,7 @@ func newCluster(config Config) *cluster {
 	return c
 }
 
-// choose returns the node for a new request: the leader if possible, or with session reads the first
+// choose returns the node for a new request: the leader if possible, or with PreferFirst the first
 // address that knows a leader. Setting the choice's field `failed` causes another lookup.
 func (c *cluster) choose(ctx context.Context) *choice {
 	known := c.current.Load()
@@ -122,7 +122,7 @@ func (c *cluster) choose(ctx context.Context) *choice {
 	}
 	if c.current.Load() == known {
 		last := known.node
-		if c.session != nil && !known.failed.Load() {
+		if c.config.PreferFirst && !known.failed.Load() {
 			last = c.nodes[len(c.nodes)-1]
 		}
 		found := c.lookUp(ctx, last)
@@ -159,7 +159,7 @@ func (c *cluster) lookUp(ctx context.Context, last *node) *choice {
 		select {
 		case got := <-reports:
 			answered++
-			if isLeader := got.rank(own) == rankLeader; c.session != nil && got.rank(own) >= rankKnowsLeader {
+			if isLeader := got.rank(own) == rankLeader; c.config.PreferFirst && got.rank(own) >= rankKnowsLeader {
 				return &choice{node: got.node, isLeader: isLeader, isBest: got.node == c.nodes[0]}
 			} else if isLeader {
 				return &choice{node: got.node, isLeader: true, isBest: true}

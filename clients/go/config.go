@@ -37,6 +37,9 @@ type Config struct {
 	// ReadLevel is "linearizable" (the default) or "session". With "session" the pool uses the first
 	// address that works, and reads see at least all that the pool has written or read.
 	ReadLevel string
+	// PreferFirst makes the pool use the first address that works instead of the leader, as session
+	// reads do. It is for a program that runs beside that node, and makes no read weaker.
+	PreferFirst bool
 	// Pragmas are set on every connection, for example {"foreign_keys": "on"}.
 	Pragmas map[string]string
 	// Location is the time zone of scanned times. By default they keep their stored offset.
@@ -205,6 +208,11 @@ func (p *dsnParser) addOption(option string) error {
 		p.config.TxLock = value
 	case "read_level":
 		p.config.ReadLevel = value
+	case "prefer_first":
+		var ok bool
+		if p.config.PreferFirst, ok = parseBool(value); !ok {
+			return errors.New("must be true or false")
+		}
 	case "tls":
 		isOn, ok := parseBool(value)
 		if !ok {
@@ -228,7 +236,7 @@ func (p *dsnParser) addOption(option string) error {
 		}
 		if !slices.Contains(connectionPragmas, name) {
 			return errors.New("is unknown; the options are user, password, tls, ca_file, cert_file, key_file, " +
-				"timeout, node_timeout, txlock, read_level, loc, and the PRAGMAs " + strings.Join(connectionPragmas, ", "))
+				"timeout, node_timeout, txlock, read_level, prefer_first, loc, and the PRAGMAs " + strings.Join(connectionPragmas, ", "))
 		}
 		if p.config.Pragmas == nil {
 			p.config.Pragmas = map[string]string{}

@@ -29,6 +29,7 @@ func TestBadDSNIsExplainedWithoutThePassword(t *testing.T) {
 		"a?ca_file=go.mod": "no certificate", "a?key_file=k": "needs cert_file", "a?loc=Nowhere": "time zone",
 		"u:hush/hush@a": "address 1", "u:1?hush@a": "option 1", "u:1,hush@a": "address 2", "u:hush%zz@a": "address 1",
 		"a?user=u&password=x&hush": "option 3", "a?password=hush": "user name", "a?read_level=weak": "linearizable or session",
+		"a?prefer_first=near": "true or false",
 	} {
 		_, err := Driver{}.OpenConnector(dsn)
 		if err == nil || !strings.Contains(err.Error(), wanted) || strings.Contains(err.Error(), "hush") {

@@ -265,7 +265,7 @@ func (s *stream) attempt(ctx context.Context, d *delivery) (reply, *Error) {
 	target := pipelinePath
 	if !d.staysOnNode {
 		s.choice = s.cluster.choose(ctx)
-		if s.choice.isLeader && d.failures == 0 && s.cluster.session == nil {
+		if s.choice.isLeader && d.failures == 0 && !s.cluster.config.PreferFirst {
 			target = leaderOnlyPath // This notices a new leader without an extra request.
 		}
 	}

@@ -13,6 +13,8 @@ export interface ClusterOptions {
   foreignKeys?: boolean;
   /** The default is "linearizable". */
   readLevel?: ReadLevel;
+  /** Uses the first address that works instead of the leader. Session reads always do. */
+  preferFirst?: boolean;
   /** How long a request is repeated after its first failure. The default is 30,000. */
   timeoutMs?: number;
   /** How long a node may take to respond to a health check. The default is 3,000. */
@@ -33,7 +35,7 @@ const DEFAULT_PORT = 4001;
 const DAY_MS = 86_400_000;
 const OPTION_TYPES = {
   user: "string", password: "string", tls: "boolean", foreignKeys: "boolean", readLevel: "string", timeoutMs: "number",
-  nodeTimeoutMs: "number", fetch: "function", onWarning: "function",
+  nodeTimeoutMs: "number", preferFirst: "boolean", fetch: "function", onWarning: "function",
 };
 
 export function invalid(message: string): LockstepError {
@@ -77,6 +79,7 @@ export function readSettings(hosts: string | readonly string[], options: Cluster
     authorization: basicAuthorization(options.user || login?.user || "", options.password || login?.password || ""),
     pragmas: new Map(options.foreignKeys === undefined ? [] : [["foreign_keys", options.foreignKeys ? "1" : "0"]]),
     readLevel,
+    preferFirst: options.preferFirst === true || readLevel === "session",
     timeoutMs: checkMilliseconds("timeoutMs", timeoutMs),
     nodeTimeoutMs: checkMilliseconds("nodeTimeoutMs", nodeTimeoutMs, 1, DAY_MS),
     fetch: options.fetch ?? ((url, init) => fetch(url, init)),

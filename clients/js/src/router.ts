@@ -1,5 +1,5 @@
 // Chooses the node for a request: the leader if it is listed and responds, and never a node of another cluster.
-// With session reads, the first listed node that knows a leader takes the leader's place.
+// With preferFirst, the first listed node that knows a leader takes the leader's place.
 import { Identity } from "./identity.js";
 import type { Reports } from "./identity.js";
 import { NetworkError, Node } from "./node.js";
@@ -118,7 +118,7 @@ export class Router {
 
   /** Returns the statuses of this cluster's nodes, and the responses of the other nodes. */
   private async findLeader(known: Responses): Promise<{ statuses: Map<Node, number>; strangers: Reports }> {
-    const prefersFirst = this.settings.readLevel === "session";
+    const prefersFirst = this.settings.preferFirst;
     const first = prefersFirst && !this.isPreferredInDoubt ? 0 : this.nodes.indexOf(this.preferred);
     const statuses = new Map<Node, number>();
     const strangers = new Map<Node, Answer>();

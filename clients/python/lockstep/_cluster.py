@@ -109,7 +109,7 @@ class Cluster:
     """Is shared by all connections of a process that have the same options.
 
     It has no lock: threads that race can only cause a needless lookup. With `prefers_first`, the
-    first listed node that knows a leader takes the leader's place, as session reads need.
+    first listed node that knows a leader takes the leader's place.
     """
 
     def __init__(self, nodes: list[Node], prefers_first: bool = False) -> None:

@@ -57,15 +57,18 @@ class Connection:
                  node_timeout: float = NODE_TIMEOUT, isolation_level: str | None = "",
                  detect_types: int = 0, check_same_thread: bool = True,
                  cached_statements: int = 0, autocommit: int = LEGACY_TRANSACTION_CONTROL,
-                 read_level: str = "linearizable") -> None:
+                 read_level: str = "linearizable", prefer_first: bool = False) -> None:
         check_seconds("timeout", timeout)
+        if not isinstance(prefer_first, bool):
+            raise _errors.InterfaceError(
+                f"prefer_first must be True or False, not {prefer_first!r}")
         if read_level not in READ_LEVELS:
             raise _errors.InterfaceError(
                 f"read_level must be 'linearizable' or 'session', not {read_level!r}")
         if reads_in_session := read_level == "session":
             start_tracking()
         cluster = find_cluster(hosts, user, password, tls, ca_file, cert_file, key_file,
-                               node_timeout, prefers_first=reads_in_session)
+                               node_timeout, prefers_first=prefer_first or reads_in_session)
         self.row_factory: RowFactory = None
         self.text_factory: Callable[[bytes], Any] = str
         self._stream = ReadCommittedStream(cluster, timeout, reads_in_session)
@@ -404,7 +407,7 @@ def connect(hosts: Hosts, *, user: str | None = None, password: str | None = Non
             isolation_level: str | None = "", detect_types: int = 0, check_same_thread: bool = True,
             cached_statements: int = 0, factory: type[Connection] = Connection,
             autocommit: int = LEGACY_TRANSACTION_CONTROL,
-            read_level: str = "linearizable") -> Connection:
+            read_level: str = "linearizable", prefer_first: bool = False) -> Connection:
     """Returns a connection to the cluster at `hosts`, such as "db1:4001,db2:4001,db3:4001"."""
     # A factory that was written for release 0.3.0 may not take these options.
     newer: dict[str, Any] = {}
@@ -412,6 +415,8 @@ def connect(hosts: Hosts, *, user: str | None = None, password: str | None = Non
         newer["autocommit"] = autocommit
     if read_level != "linearizable":
         newer["read_level"] = read_level
+    if prefer_first is not False:
+        newer["prefer_first"] = prefer_first
     return factory(hosts, user=user, password=password, tls=tls, ca_file=ca_file,
                    cert_file=cert_file, key_file=key_file, timeout=timeout,
                    node_timeout=node_timeout, isolation_level=isolation_level,

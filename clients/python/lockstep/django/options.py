@@ -7,7 +7,7 @@ from django.core.exceptions import ImproperlyConfigured
 Settings = dict[str, Any]
 
 TLS_OPTIONS = ("tls", "ca_file", "cert_file", "key_file")
-CONNECT_OPTIONS = (*TLS_OPTIONS, "timeout", "node_timeout", "read_level")
+CONNECT_OPTIONS = (*TLS_OPTIONS, "timeout", "node_timeout", "read_level", "prefer_first")
 SQLITE_OPTIONS = ("init_command", "transaction_mode", "isolation_level")
 # These configure Python's sqlite3 module, and may be left over from a file.
 IGNORED_OPTIONS = ("cached_statements", "check_same_thread", "uri")

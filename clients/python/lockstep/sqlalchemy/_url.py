@@ -38,7 +38,8 @@ def _read_level(text: str) -> str:
 _OPTIONS: dict[str, Callable[[str], object]] = {
     "tls": asbool, "ca_file": str, "cert_file": str, "key_file": str, "timeout": float,
     "node_timeout": float, "isolation_level": _isolation_level, "foreign_keys": asbool,
-    "detect_types": int, "check_same_thread": asbool, "read_level": _read_level}
+    "detect_types": int, "check_same_thread": asbool, "read_level": _read_level,
+    "prefer_first": asbool}
 
 
 def _with_port(host: str, port: int | None) -> str:
