@@ -105,6 +105,8 @@ func (s *stream) deliver(ctx context.Context, d *delivery) (reply, error) {
 			failure = d.afterKeyExpiry(failure)
 		}
 		s.noteDoubt(d, failure)
+		// The lookup of a commit's key no longer tells that an operator or a limit has ended the transaction.
+		d.mayRepeat = d.mayRepeat && !(failure.isRollback() && failure.isIntended())
 		if s.claim(ctx, d, failure) {
 			if d.mayHaveCommitted {
 				return s.commitAgain(ctx, d)
