@@ -1,6 +1,7 @@
 """The nodes that one client uses, and the steps that act on them. They outlast a scenario."""
 import signal
 import threading
+from contextlib import suppress
 from pathlib import Path
 
 from harness import Cluster, Failure, Json, Node, wait_until
@@ -25,12 +26,15 @@ def load_schema(node: Node, schema: list[str]) -> bool:
 
 
 class Nodes:
-    def __init__(self, folder: Path, size: int, schema: list[str], patience: float) -> None:
+    def __init__(self, folder: Path, size: int, schema: list[str], patience: float,
+                 flags: str) -> None:
         self._schema, self._patience = schema, patience
-        self.cluster = Cluster(folder, *(FLAGS if size == 1 else CLUSTER_FLAGS), size=size)
+        self.cluster = Cluster(folder, *(FLAGS if size == 1 else CLUSTER_FLAGS), *flags.split(),
+                               size=size)
         self._stranger = Node(folder / "stranger")
         self._frozen: list[Node] = []
         self._settings: list[str] = []
+        self._last_owner = 1
         self._rivals: list[threading.Thread] = []
         self._has_flags = self._has_used_stranger = False
         self._is_over = threading.Event()
@@ -51,6 +55,20 @@ class Nodes:
             self.node.call("/settings", {self._settings.pop(): False})
         wait_until(lambda: load_schema(self.node, self._schema), "the schema")
 
+    def await_version(self, version: int) -> None:
+        """A new cluster raises its version a moment after it has started."""
+        for node in list(self.cluster) if version else []:
+            node.wait_until(lambda: node.status("store.settings.cluster_version") >= version,
+                            f"cluster version {version}")
+
+    def in_order(self, order: str) -> list[int]:
+        """Returns the nodes that the client lists: `all`, the `followers`, or the `leader_last`."""
+        numbers = list(self.cluster.nodes)
+        if order == "all":
+            return numbers
+        numbers.remove(leader := self.cluster.leader())
+        return {"followers": numbers, "leader_last": [*numbers, leader]}[order]
+
     @property
     def node(self) -> Node:
         """A node that responds."""
@@ -66,7 +84,24 @@ class Nodes:
         return self._stranger
 
     def _find(self, role: str) -> Node:
+        if role == "last":
+            return self._after(self.owner(), -1)
+        if role == "owner":
+            return self.cluster[self.owner()]
         return self.cluster[{"leader": self.cluster.leader(), "node": 1}[role]]
+
+    def _after(self, number: int, steps: int) -> Node:
+        return self.cluster[(number - 1 + steps) % len(self.cluster.nodes) + 1]
+
+    def owner(self) -> int:
+        """Returns the node that has the stream of the only open transaction."""
+        def find() -> int:
+            found = [number for number in self.cluster.running()
+                     if self.cluster[number] not in self._frozen
+                     and self.cluster[number].metric("lockstep_transactions_open")]
+            return found[0] if len(found) == 1 else 0
+        self._last_owner = wait_until(find, "one open transaction", self._patience)
+        return self._last_owner
 
     def kill(self, role: str) -> None:
         for node in list(self.cluster) if role == "all" else [self._find(role)]:
@@ -84,9 +119,12 @@ class Nodes:
         wait_until(lambda: old.request("/leader?wait=true", method="POST")[0] == 200
                    and self._find(role) is not old, "another leader")
 
-    def heal(self, _: str = "") -> None:
+    def thaw(self, _: str = "") -> None:
         while self._frozen:
             self._frozen.pop().send_signal(signal.SIGCONT)
+
+    def heal(self, _: str = "") -> None:
+        self.thaw()
         if stopped := set(self.cluster.nodes) - set(self.cluster.running()):
             self.cluster.start(*stopped)
 
@@ -158,6 +196,25 @@ class Nodes:
         wait_until(lambda: has_written.wait(0.02) or (
             len(self.statements()) > 1 and not has_written.is_set() and self.is_waiting()),
             "the rival", self._patience)
+
+    def compete(self, sql: str) -> None:
+        """Starts to send `sql` until it succeeds, so running it twice must do no harm."""
+        # A claim goes to the first of the nodes after its owner that the client lists.
+        node, is_over = self._after(self._last_owner, 1), self._is_over
+        if not self._frozen and node is self._find("leader"):
+            node = self._after(self._last_owner, 2)
+
+        def write() -> None:
+            while not is_over.is_set():
+                with suppress(Failure):
+                    node.execute(sql)
+                    return
+                is_over.wait(0.02)
+        self._rivals.append(threading.Thread(target=write, daemon=True))
+        self._rivals[-1].start()
+
+    def has_rivals(self) -> bool:
+        return any(each.is_alive() for each in self._rivals)
 
     def end_rivals(self) -> None:
         self._is_over.set()

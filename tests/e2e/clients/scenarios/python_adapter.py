@@ -15,7 +15,7 @@ logging.disable()
 def connect_options(options: dict[str, Any]) -> dict[str, Any]:
     _make_cluster.cache_clear()  # The process must forget the nodes of earlier scenarios.
     return {"hosts": options["addresses"], "timeout": options["timeout"],
-            "node_timeout": options["node_timeout"],
+            "node_timeout": options["node_timeout"], "prefer_first": options["prefer_first"],
             "isolation_level": "" if options["implicit_begin"] else None}
 
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from harness import TIMEOUT
 
 FAULTS = ("lose request", "delay request", "lose response", "hold response", "bad gateway",
-          "unavailable", "pass")
+          "unavailable", "pass", "forward")
 BAD_GATEWAY = b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 6\r\nConnection: close\r\n\r\n<html>"
 # A node's status 503 usually means that nothing ran, but a proxy's does not.
 UNAVAILABLE = (b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 16\r\nConnection: close\r\n"
@@ -42,7 +42,7 @@ class Rule:
     """Applies `fault` to a request that contains `text`.
 
     `action` runs when the node has responded, or at once if the request does not get that far.
-    With the fault "pass" it runs before the request is forwarded.
+    With the fault "pass" it runs before the request is forwarded, and with "forward" just after.
     """
 
     text: bytes
@@ -52,6 +52,7 @@ class Rule:
     was_described: bool = False
     has_matched: bool = False
     has_acted: bool = False
+    key: bytes = b""  # That of the request that has matched.
 
 
 @dataclass
@@ -75,7 +76,7 @@ class Rules:
                     # The fault is meant for the request that runs the statement.
                     rule.was_described |= rule.text in body
                 elif rule.text in body and (rule.repeats or not rule.has_matched):
-                    rule.has_matched = True
+                    rule.has_matched, rule.key = True, b"".join(KEY.findall(request))
                     return rule
         return None
 
@@ -158,10 +159,12 @@ class Relay:
             if key in self._rules.dropped_keys:
                 request = request.replace(key, b"unknown-" + key)
         rule = self._rules.match(request)
-        if not rule or rule.fault == "pass":
-            if rule:
+        if not rule or rule.fault in ("pass", "forward"):
+            if rule and rule.fault == "pass":
                 self._rules.act(rule)
             node.sendall(request)
+            if rule and rule.fault == "forward":
+                self._rules.act(rule)
             return True
         if rule.fault == "delay request":
             self._rules.delayed.append((self._target, request))

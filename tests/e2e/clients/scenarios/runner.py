@@ -11,13 +11,13 @@ from table import split_action
 CALLS = {"sql", "key", "script", "begin", "commit", "rollback", "autocommit", "close"}
 CALLS_WITH_STATEMENTS = {"transaction", "retry", "batch"}
 NODE_VERBS = {"kill", "stop", "freeze", "heal", "restart", "setting", "other", "committed",
-              "foreign", "abort", "rival", "lock", "unlock", "depose"}
+              "foreign", "abort", "rival", "lock", "unlock", "depose", "thaw", "compete"}
 RELAY_VERBS = {"on", "redirect", "hide"}
 # /statements shows only the first statement of a transaction, so a later one is seen by its work.
 TICKS_OF_A_RUNNING_STATEMENT = 5
 # No timeout is reached on a busy machine, unless a scenario sets it.
 OPTIONS = {"timeout": 60, "node_timeout": 60, "foreign_keys": False, "implicit_begin": False,
-           "stranger_first": False}
+           "stranger_first": False, "prefer_first": False, "addresses": "all"}
 
 
 class Runner:
@@ -30,6 +30,9 @@ class Runner:
         self._relays = [Relay(node.http, self._rules) for node in nodes.cluster
                         if verbs & RELAY_VERBS]
         self._is_connected = False
+        self._listed: list[int] = []  # The nodes of the client's addresses.
+        self._shown: Json = {}
+        self._marked_index = 0
 
     def run(self, action: str) -> Json:
         verb, argument = split_action(action)
@@ -67,8 +70,10 @@ class Runner:
         if unknown := given.keys() - OPTIONS.keys():
             raise ValueError(f"connect has no options {sorted(unknown)}")
         options: Json = OPTIONS | given
-        addresses = [relay.http for relay in self._relays] or [
+        self._listed = self._nodes.in_order(options["addresses"])
+        every = [relay.http for relay in self._relays] or [
             node.http for node in self._nodes.cluster]
+        addresses = [every[number - 1] for number in self._listed]
         if options.pop("stranger_first"):
             addresses.insert(0, self._nodes.stranger().http)
         self._is_connected = True
@@ -96,8 +101,33 @@ class Runner:
             "running": lambda: nodes.cpu_ticks() >= ticks + TICKS_OF_A_RUNNING_STATEMENT,
             "waiting": nodes.is_waiting,
             "unqueued": lambda: not nodes.is_waiting(),
+            "written": lambda: not nodes.has_rivals(),
             "fault": lambda: all(rule.has_acted for rule in self._rules.pending)}
         wait_until(conditions[state], f"the state {state!r}", self._patience)
+
+    def do_show(self, sql: str) -> Json:
+        self._shown = self.run(sql)
+        return self._shown
+
+    def do_shown(self, action: str) -> None:
+        if (reply := self.run(action)) != self._shown:
+            raise Failure(f"the client was shown {self._shown}, but now it is {reply}")
+
+    def do_owner(self, _: str) -> Json:
+        return {"value": self._listed.index(self._nodes.owner()) + 1}
+
+    def do_entries(self, _: str) -> Json:
+        before = self._marked_index
+        self._marked_index = self._nodes.node.status("store.raft.last_log_index")
+        return {"value": self._marked_index - before}
+
+    def do_reuse(self, _: str) -> Json:
+        request = {"requests": [{"type": "execute", "stmt": {"sql": "DELETE FROM stock WHERE 0"}},
+                                {"type": "close"}]}
+        key = {"Idempotency-Key": self._rules.pending[0].key.decode()}
+        body = json.loads(self._nodes.node.request("/v3/pipeline", request, key)[1])
+        error = body["results"][0].get("error") if "results" in body else body
+        return {"kind": "error", **error} if error else {"value": None}
 
     def do_on(self, text: str) -> None:
         trigger, _, effect = text.partition(": ")

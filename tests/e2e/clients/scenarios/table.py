@@ -14,7 +14,8 @@ from harness import Json
 CLIENTS = ("python", "aio", "go", "typescript", "cpp", "library")
 REFERENCE = "sqlite3"
 KINDS = {"error", "retryable", "unknown", "cancelled"}
-KEYS = {"name", "steps", "each", "nodes", "new_server", "differs", "skips"}
+KEYS = {"name", "steps", "each", "nodes", "flags", "new_server", "cluster_version", "differs",
+        "skips"}
 LINE = re.compile(r"(?:\[(?P<negated>not )?(?P<clients>[a-z ]+)\] +)?"
                   r"(?P<action>.+?)(?: +-> (?P<expected>.+))?")
 
@@ -64,6 +65,8 @@ class Scenario:
     nodes: int
     new_server: bool
     skips: frozenset[str]
+    flags: str = ""
+    cluster_version: int = 0
 
     def steps_of(self, client: str) -> list[Step]:
         return [step for step in self.steps if step.applies_to(client)]
@@ -103,7 +106,8 @@ def expand(entry: Json, terms: dict[str, str]) -> Iterator[Scenario]:
                              f"gives reasons for {sorted(differs)}")
         labels = ", ".join(filter(None, (next(iter(each.values())) for each in combination)))
         yield Scenario(f"{name} ({labels})" if labels else name, steps, entry.get("nodes", 1),
-                       entry.get("new_server", False), skips)
+                       entry.get("new_server", False), skips, entry.get("flags", ""),
+                       entry.get("cluster_version", 0))
 
 
 def read_table(path: Path) -> tuple[list[str], list[Scenario], Json]:

@@ -10,6 +10,7 @@ interface Options {
   addresses: string;
   timeout: number;
   node_timeout: number;
+  prefer_first: boolean;
   foreign_keys: boolean;
 }
 
@@ -55,7 +56,7 @@ const commands = {
   connect(options: Options) {
     cluster = new Cluster(options.addresses, {
       timeoutMs: 1000 * options.timeout, nodeTimeoutMs: 1000 * options.node_timeout, onWarning: () => undefined,
-      ...options.foreign_keys ? { foreignKeys: true } : {},
+      preferFirst: options.prefer_first, ...options.foreign_keys ? { foreignKeys: true } : {},
     });
     // libSQL's client has no signal, so an application adds one to its fetch.
     const { fetch } = cluster;

@@ -38,6 +38,9 @@ func connect(options map[string]any) (err error) {
 	if options["foreign_keys"] == true {
 		dsn += "&foreign_keys=on"
 	}
+	if options["prefer_first"] == true {
+		dsn += "&prefer_first=true"
+	}
 	conn = nil
 	db, err = sql.Open("lockstep", dsn)
 	return err
