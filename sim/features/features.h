@@ -9,6 +9,7 @@ Feature admin_feature();
 Feature archive_feature();
 Feature backup_feature();
 Feature changes_feature();
+Feature claims_feature();
 Feature client_feature();
 Feature descriptions_feature();
 Feature keys_feature();

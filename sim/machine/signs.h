@@ -92,6 +92,16 @@ enum class Sign : std::uint8_t {
   hrana_commits,
   program_commits,
   generated_commits,
+  // What the claim drill has reached. The last five are the exceptions of the promise.
+  claim_accepted,
+  claim_copy_accepted,
+  second_commit,
+  empty_commit,
+  lost_after_pause,
+  lost_with_commit,
+  lost_unrepeatable,
+  lost_with_response,
+  lost_empty_commit,
   count_
 };
 inline constexpr std::size_t kSigns = static_cast<std::size_t>(Sign::count_);
@@ -180,6 +190,15 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "Hrana clients made 50 commits",
     "racing programs made 50 commits",
     "generated programs made 50 commits",
+    "claim accepted",
+    "late copy of a claim accepted",
+    "commit in doubt sent after a claim",
+    "commit without an entry",
+    "transaction lost after a long pause",
+    "transaction lost with a commit it saw",
+    "unrepeatable transaction lost",
+    "transaction lost with a response",
+    "transaction lost with its empty commit",
 };
 
 }  // namespace lockstep::sim

@@ -1,0 +1,13 @@
+// The invariants of this folder's subject. See Invariant in sim/oracles/invariants.h.
+{"transaction lost needlessly", Topic::requests,
+ "One kill or reset in a healthy cluster fails a transaction only in the cases of the manual."},
+{"claim wrongly accepted", Topic::requests,
+ "The leader refuses a claim that is stale, or whose transaction has ended or has a running node."},
+{"ended transaction revived", Topic::requests,
+ "A transaction that was cancelled or has timed out never commits while its node is running."},
+{"stored value differs from the result", Topic::database,
+ "The keys, times and random values that a committed transaction has seen are the stored ones."},
+{"time contradicts commit order", Topic::database,
+ "With equal clocks, no locking transaction stores an earlier time than a commit before it."},
+{"empty commit not linearizable", Topic::reads,
+ "A transaction that changes nothing has read a state that was the committed one during its COMMIT."},
