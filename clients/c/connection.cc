@@ -61,7 +61,7 @@ int Connection::report(const Verdict& verdict) {
   return report(verdict.code, verdict.message.c_str());
 }
 
-// Nothing is cached, because another process may have changed the schema.
+// A remembered description goes through the session too, which makes the same checks for it.
 int Connection::prepare(std::string_view sql, Statement::Use use, sqlite3_stmt*& handle) {
   clear_interrupt_if_idle();
   if (sql.size() > static_cast<std::size_t>(local_sqlite3_limit(db_, SQLITE_LIMIT_SQL_LENGTH, -1)))
@@ -77,7 +77,7 @@ int Connection::prepare(std::string_view sql, Statement::Use use, sqlite3_stmt*&
   if (use != Statement::Use::script) {
     auto remote = translate(std::string(sql), filename(), is_read_only_);
     if (remote && !controls_transaction(*remote) && remote->kind != client::Statement::Kind::toggle)
-      ticket = caller_.start(request_for(client::Statement::describing(std::move(remote->sql))));
+      ticket = caller_.start(request_for(client::Statement::preparing(std::move(remote->sql))));
   }
   if (ticket == 0) return make_statement(sql, use, nullptr, handle);
   const Response description = caller_.finish(ticket);
@@ -98,7 +98,7 @@ int Connection::make_statement(std::string_view sql, Statement::Use use,
   auto statement = std::make_unique<Statement>(*this, made, *std::move(remote), use);
   if (description != nullptr) {
     shim_set_kind(made, description->result.is_read_only, explain_mode(sql));
-    statement->set_columns(description->result.columns);
+    statement->set_description(description->result);
   }
   statements_.emplace(made, std::move(statement));
   handle = owned.release();
@@ -106,7 +106,7 @@ int Connection::make_statement(std::string_view sql, Statement::Use use,
 }
 
 int Connection::forget(sqlite3_stmt* handle) {
-  const int code = locked([&] { return statement(handle).reset(); });
+  const int code = locked([&] { return statement(handle).finalize(); });
   shim_rewind(handle);
   statements_.erase(handle);
   return code;

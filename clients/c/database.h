@@ -7,6 +7,7 @@
 
 #include "client/stream/cluster.h"
 #include "client/stream/database_paths.h"
+#include "client/stream/statement_cache.h"
 
 namespace lockstep::library {
 
@@ -20,6 +21,7 @@ struct Database {
   const std::string& path = entry.path;
   const client::AddressList& settings = entry.addresses;
   client::Cluster cluster;
+  client::StatementCache statements{cluster.platform()};
 
   // These need the lock of process.h.
   std::string cluster_id;          // It is empty until the cluster has been found suitable.

@@ -204,6 +204,7 @@ int shim_make_statement(sqlite3* db, const char* sql, bool compiles, sqlite3_stm
   sqlite3DbFree(db, program->zSql);
   program->zSql = own;
   program->nResColumn = 0;
+  program->iCurrentTime = 0;
   return SQLITE_OK;
 }
 
@@ -237,6 +238,15 @@ bool shim_set_column(sqlite3_stmt* statement, int column, const char* const text
         SQLITE_OK)
       return false;
   return true;
+}
+
+// Only a statement that SQLite steps uses its current time, so the field can serve as a mark.
+void shim_note_column_use(sqlite3_stmt* statement) {
+  AtomicStore(&((Vdbe*)statement)->iCurrentTime, 1);
+}
+
+bool shim_has_column_use(sqlite3_stmt* statement) {
+  return AtomicLoad(&((Vdbe*)statement)->iCurrentTime) != 0;
 }
 
 sqlite3_value* shim_argument(sqlite3_stmt* statement, int index) {

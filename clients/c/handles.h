@@ -76,6 +76,9 @@ void shim_set_kind(sqlite3_stmt* statement, bool is_read_only, int explain);
 // the table and the original column, and may be null.
 bool shim_set_column_count(sqlite3_stmt* statement, int count);
 bool shim_set_column(sqlite3_stmt* statement, int column, const char* const texts[5]);
+// The program has asked about the statement's columns. These two take no lock.
+void shim_note_column_use(sqlite3_stmt* statement);
+bool shim_has_column_use(sqlite3_stmt* statement);
 sqlite3_value* shim_argument(sqlite3_stmt* statement, int index);  // The first has index 0.
 
 // These calls mark the life of one execution, and call the program's trace callback. A statement

@@ -6,6 +6,17 @@
   X(sqlite3_autovacuum_pages)          \
   X(sqlite3_backup_init)               \
   X(sqlite3_blob_open)                 \
+  X(sqlite3_column_count)              \
+  X(sqlite3_column_database_name)      \
+  X(sqlite3_column_database_name16)    \
+  X(sqlite3_column_decltype)           \
+  X(sqlite3_column_decltype16)         \
+  X(sqlite3_column_name)               \
+  X(sqlite3_column_name16)             \
+  X(sqlite3_column_origin_name)        \
+  X(sqlite3_column_origin_name16)      \
+  X(sqlite3_column_table_name)         \
+  X(sqlite3_column_table_name16)       \
   X(sqlite3_db_config)                 \
   X(sqlite3_db_filename)               \
   X(sqlite3_db_readonly)               \

@@ -24,7 +24,7 @@ constexpr char kLeftFromHandler[] =
 
 Session::Session(Database& database, bool is_read_only)
     : outage_(Outage::of(database)),
-      stream_(database.cluster),
+      stream_(database.cluster, &database.statements),
       options_{.timeout = database.settings.timeout},
       guard_(database, stream_, options_,
              [this](const client::Statement& statement) { return send(statement); }),

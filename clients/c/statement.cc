@@ -6,6 +6,7 @@
 #include <stdexcept>
 #include <utility>
 
+#include "background.h"
 #include "connection.h"
 #include "values.h"
 
@@ -31,6 +32,31 @@ void Statement::set_columns(const std::vector<client::Column>& columns) {
   columns_ = columns;
 }
 
+void Statement::set_description(const client::StatementResult& description) {
+  set_columns(description.columns);
+  prepared_.emplace(connection_.database().statements, remote_, description);
+}
+
+// Returns whether the description may be outdated. Signals are blocked here and below, because a
+// handler that leaves with longjmp() would keep the cache's lock.
+bool Statement::note_execution(const client::StatementResult& result) {
+  if (!prepared_ || (verdict_.is_ok() && prepared_->has_succeeded())) return false;
+  const BlockedSignals blocked;
+  if (shim_has_column_use(handle_)) prepared_->note_column_use();
+  if (verdict_.is_ok()) return prepared_->note_success(result);
+  prepared_->note_failure(verdict_.code);
+  return false;
+}
+
+void Statement::forget_description() {
+  if (prepared_ && !prepared_->has_succeeded()) {
+    const BlockedSignals blocked;
+    if (shim_has_column_use(handle_)) prepared_->note_column_use();
+    prepared_->note_finalization();
+  }
+  prepared_.reset();
+}
+
 int Statement::step() {
   if (phase_ != Phase::reading) return execute() ? next_row() : report_end();
   // A write has already taken effect, so it returns all of its rows.
@@ -51,12 +77,10 @@ bool Statement::execute() {
   shim_start(handle_);
   if (!send()) return false;
   Caller& caller = connection_.caller();
-  const bool has_new_columns = take_result(caller.finish(ticket_));
+  const bool needs_description = take_result(caller.finish(ticket_));
   if (shim_callbacks(connection_.handle()).rollback != nullptr && has_rolled_back())
     connection_.call_rollback_hook();
-  // The schema has changed, and only a description has the origins of the columns.
-  if (has_new_columns && use_ != Use::script && remote_.kind == client::Statement::Kind::read &&
-      remote_.pragma.empty()) {
+  if (needs_description) {
     ticket_ = start_description();
     take_description(caller.finish(ticket_));
   }
@@ -116,22 +140,25 @@ bool Statement::send() {
   return true;
 }
 
-// Returns whether the result has other columns than the statement had.
+// Returns whether the schema may have changed. Only a description has the origins of the columns.
 bool Statement::take_result(Response response) {
   verdict_ = std::move(response.verdict);
+  const bool is_outdated = note_execution(response.result) && remote_.pragma.empty();
   if (!verdict_.is_ok()) return false;
   rows_ = std::move(response.result.rows);
   if (remote_.changes_rows) changes_ = connection_.caller().state().counters.changes;
   const auto is_same = [](const client::Column& a, const client::Column& b) {
     return a.name == b.name && a.declared_type == b.declared_type;
   };
-  if (std::ranges::equal(columns_, response.result.columns, is_same)) return false;
+  if (std::ranges::equal(columns_, response.result.columns, is_same)) return is_outdated;
   set_columns(response.result.columns);
-  return true;
+  return is_outdated || (use_ != Use::script && remote_.kind == client::Statement::Kind::read &&
+                         remote_.pragma.empty());
 }
 
 void Statement::take_description(const Response& response) {
-  verdict_ = response.verdict;
+  // A change has already taken effect, and must not be reported as failed.
+  if (!remote_.changes_rows) verdict_ = response.verdict;
   const auto name = &client::Column::name;
   if (std::ranges::equal(columns_, response.result.columns, {}, name, name))
     set_columns(response.result.columns);
@@ -188,6 +215,11 @@ int Statement::reset() {
   return connection_.report(std::exchange(verdict_, {}));
 }
 
+int Statement::finalize() {
+  forget_description();
+  return reset();
+}
+
 // The mode changes even if the description fails. The sqlite3 shell ignores the result, and would
 // otherwise run a write when it wants the plan.
 int Statement::explain(int mode) {
@@ -196,6 +228,7 @@ int Statement::explain(int mode) {
   if (phase_ != Phase::ready) return SQLITE_BUSY;
   if (auto remote = translate(with_explain_mode(sqlite3_sql(handle_), mode), connection_.filename(),
                               connection_.is_read_only())) {
+    forget_description();
     remote_ = *std::move(remote);
   } else {
     return connection_.report(cluster_error(remote.error().text));

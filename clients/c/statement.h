@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "caller.h"
+#include "client/stream/prepared_text.h"
 
 namespace lockstep::library {
 
@@ -24,15 +25,20 @@ class Statement {
 
   Statement(Connection& connection, sqlite3_stmt* handle, client::Statement remote, Use use);
 
-  // These have the meaning of sqlite3_step(), sqlite3_reset() and sqlite3_stmt_explain().
+  void set_description(const client::StatementResult& description);
+  // These have the meaning of sqlite3_step(), sqlite3_reset(), sqlite3_stmt_explain() and
+  // sqlite3_finalize(). The last leaves the handle to SQLite.
   int step();
   int reset();
   int explain(int mode);
-  void set_columns(const std::vector<client::Column>& columns);
+  int finalize();
 
  private:
   enum class Phase : std::uint8_t { ready, waiting, reading, halted };
 
+  void set_columns(const std::vector<client::Column>& columns);
+  bool note_execution(const client::StatementResult& result);
+  void forget_description();
   bool execute();
   bool send();
   Caller::Ticket start_description();
@@ -49,7 +55,8 @@ class Statement {
   const Use use_;
   Phase phase_ = Phase::ready;
   Caller::Ticket ticket_ = 0;
-  bool was_in_transaction_ = false;  // Before the last execution.
+  bool was_in_transaction_ = false;               // Before the last execution.
+  std::optional<client::PreparedText> prepared_;  // It has a value if `remote_` was described.
   std::vector<client::Column> columns_;
   client::Spool rows_;
   client::Row row_;

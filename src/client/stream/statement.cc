@@ -148,6 +148,12 @@ Statement Statement::describing(std::string text) {
   return statement;
 }
 
+Statement Statement::preparing(std::string text) {
+  Statement statement = describing(std::move(text));
+  statement.is_preparing = true;
+  return statement;
+}
+
 const Statement* find_pragma(const Pragmas& pragmas, std::string_view name) {
   const auto found = std::ranges::find(pragmas, name, &Statement::pragma);
   return found == pragmas.end() ? nullptr : &*found;

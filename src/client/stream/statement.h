@@ -37,6 +37,8 @@ struct Statement {
   // Classifies `text`. The arguments are bound by position.
   explicit Statement(std::string text, std::span<const Value> values = {});
   static Statement describing(std::string text);
+  // The same for a program's sqlite3_prepare(), which may get a remembered description.
+  static Statement preparing(std::string text);
 
   [[nodiscard]] bool is_setting() const { return kind == Kind::setting || kind == Kind::toggle; }
   [[nodiscard]] std::size_t size() const { return sql.size() + arguments.size(); }
@@ -51,6 +53,7 @@ struct Statement {
   bool changes_rows = false;     // It is an INSERT, REPLACE, UPDATE or DELETE.
   bool creates_objects = false;  // It may create a TEMP object or attach a database.
   bool drops_objects = false;
+  bool is_preparing = false;
   bool is_malformed = false;  // It is a BEGIN, SAVEPOINT or RELEASE that SQLite does not accept.
   bool runs_alone = false;    // It shares no request with other statements of the caller.
   bool is_recordable = true;  // A transaction with it can be repeated on another stream.

@@ -40,7 +40,8 @@ Outcome without_effect(const Reply& reply, const Call& call) {
 
 }  // namespace
 
-Stream::Stream(Cluster& cluster) : cluster_(cluster), process_(cluster.platform().process_id()) {}
+Stream::Stream(Cluster& cluster, StatementCache* cache)
+    : cluster_(cluster), cache_(cache), process_(cluster.platform().process_id()) {}
 
 Stream::State Stream::state() const {
   if (failure_) return State::failed;
@@ -69,12 +70,19 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
     // After the commit, the stream may be gone and unable to tell.
     const bool ends_objects =
         first.kind == Statement::Kind::commit && is_open_ && has_dropped_all_objects(options);
-    if (std::optional<Outcome> local = run_locally(first)) {
+    std::optional<Outcome> local = run_locally(first);
+    if ((!local || (failure_ && LOCKSTEP_BUG(failed_transaction_prepares))) &&
+        recall(first, receiver, options)) {
+      ++done;
+      continue;
+    }
+    if (local) {
       outcome = *std::move(local);
       if (outcome && receiver) receiver({});
       if (outcome) ++done;
       continue;
     }
+    has_deferred_keys_ |= first.pragma == "defer_foreign_keys";
     const std::size_t size = batch_size(statements.subspan(done), options);
     Batch batch{statements.subspan(done, size), receiver};
     outcome = run_batch(batch, options);

@@ -20,6 +20,7 @@
 #include "client/stream/call.h"
 #include "client/stream/counter_state.h"
 #include "client/stream/record.h"
+#include "client/stream/statement_cache.h"
 
 namespace lockstep::client {
 
@@ -54,8 +55,9 @@ class Stream {
   // and read the rows later, but must not use the stream.
   using Receiver = std::function<void(StatementResult&&)>;
 
-  // Sends no request. `cluster` outlives it.
-  explicit Stream(Cluster& cluster);
+  // Sends no request. The arguments outlive it. With a `cache`, which only streams of this cluster
+  // may share, Statement::preparing() and PRAGMAs without effect may need no request.
+  explicit Stream(Cluster& cluster, StatementCache* cache = nullptr);
   ~Stream() { close(); }
   Stream(const Stream&) = delete;
   Stream& operator=(const Stream&) = delete;
@@ -123,6 +125,14 @@ class Stream {
   void end_on_server(bool closes);
   void replace();
 
+  // These use the cache (stream_memory.cc).
+  bool recall(const Statement& statement, const Receiver& receiver, const CallOptions& options);
+  void note_schema_version(std::span<const Statement> own, const Reply& reply,
+                           std::optional<std::int64_t> before);
+  void note_result(const Statement& statement, StatementResult& result);
+  [[nodiscard]] bool may_skip(const Statement& statement) const;
+  [[nodiscard]] std::string scope() const;
+
   // These continue a transaction on a new stream (stream_repeats.cc).
   std::string repeat(Call& call);
   [[nodiscard]] bool can_claim() const;
@@ -131,6 +141,7 @@ class Stream {
   std::optional<std::string> send_record(Call& call, std::optional<std::size_t> lost_owner);
 
   Cluster& cluster_;
+  StatementCache* const cache_;
   std::int64_t process_;
   std::optional<std::string> baton_;
   std::optional<std::size_t> owner_;  // The node that ran the last request.
@@ -138,6 +149,8 @@ class Stream {
   Pragmas pragmas_;
   Pragmas unsent_pragmas_;
   CounterState counters_;
+  std::optional<std::int64_t> schema_version_;  // As of the last statement or description.
+  bool has_deferred_keys_ = false;              // It has used PRAGMA defer_foreign_keys.
   bool has_c_api_ = false;
   bool has_objects_ = false;
   bool has_lost_objects_ = false;

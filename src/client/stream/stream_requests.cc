@@ -24,7 +24,7 @@ Reply lost_transaction(std::string_view code, const std::string& cause) {
 // Runs at least one statement of the batch, or fails.
 Reply Stream::exchange(Batch& batch, Call& call) {
   const bool was_open = is_open_;
-  // After the BEGIN, a description would open the snapshot.
+  // After the BEGIN, a description would open the snapshot on a node of release 0.6.0.
   const bool sends_begin = unsent_begin_ && batch.rest.front().kind != Statement::Kind::describe;
   has_failed_keep_alive_ = false;
   while (true) {
@@ -41,6 +41,8 @@ Reply Stream::exchange(Batch& batch, Call& call) {
     const std::size_t first_own = sent.size();
     append_each(sent, own);
 
+    // The request may change the schema, even if this call never sees its response.
+    const std::optional<std::int64_t> version = std::exchange(schema_version_, std::nullopt);
     Reply reply = send(batch, sent, call);
     if (call.is_unknown) return reply;
     if (reply.code == kClaimed) continue;
@@ -59,12 +61,14 @@ Reply Stream::exchange(Batch& batch, Call& call) {
     }
     const Counters before = counters_.values();
     note_reply(sent, reply, call);
+    note_schema_version(own, reply, version);
     const bool stands = was_open || !reply.is_transient();
     const bool has_results = reply.results.size() > first_own;
     if (stands || batch.commits) {
       for (std::size_t i = first_own; i < reply.results.size(); ++i) {
         if (sent[i]->creates_objects) (baton_ ? has_objects_ : has_lost_objects_) = true;
         may_have_dropped_objects_ |= sent[i]->drops_objects;
+        note_result(*sent[i], reply.results[i]);
         batch.rest = batch.rest.subspan(1);
         if (batch.receiver) batch.receiver(std::move(reply.results[i]));
       }
@@ -190,6 +194,7 @@ void Stream::replace() {
   baton_.reset();
   owner_.reset();
   cluster_id_.clear();
+  schema_version_.reset();
   is_open_ = false;
   if (!LOCKSTEP_BUG(client_pragmas_lost)) unsent_pragmas_ = pragmas_;
   has_lost_objects_ |=
