@@ -106,8 +106,10 @@ Caller::Ticket Caller::start(Request request) {
   }
   // No signal handler may find a request running that is not pending.
   const BlockedSignals blocked;
-  pending.result = in_background([session = session_, own = std::move(request),
-                                  stop = stop_descriptor_] { return session->run(own, stop); });
+  pending.result = thread_.start(
+      RequestThread::Job([session = session_, own = std::move(request), stop = stop_descriptor_] {
+        return session->run(own, stop);
+      }));
   pending_ = std::move(pending);
   return ++last_ticket_;
 }

@@ -24,6 +24,7 @@
 #include <optional>
 #include <thread>
 
+#include "request_thread.h"
 #include "session.h"
 #include "stop_pipe.h"
 
@@ -87,6 +88,7 @@ class Caller {
   std::atomic<bool> in_transaction_ = false;
   Session::State state_;
   Ticket last_ticket_ = 0;
+  RequestThread thread_;
   std::optional<Pending> pending_;
   std::optional<Request> request_;  // The one that finish() runs.
   Ticket abandoned_ticket_ = 0;
