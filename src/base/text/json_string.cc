@@ -96,8 +96,19 @@ void append_json_text(std::string& out, std::string_view text) {
 }
 
 std::string json_string(std::string_view text) {
-  std::string out = "\"";
+  const auto is_unchanged = [](char c) { return c >= ' ' && c <= '~' && c != '"' && c != '\\'; };
+  std::string out;
+  out.reserve(text.size() + 2);
+  out += '"';
   for (std::size_t at = 0; at < text.size();) {
+    const std::string_view rest = text.substr(at);
+    const auto run =
+        static_cast<std::size_t>(std::ranges::find_if_not(rest, is_unchanged) - rest.begin());
+    if (run > 0) {
+      out += rest.substr(0, run);
+      at += run;
+      continue;
+    }
     const std::size_t length = utf8_length(text, at);
     const std::string_view sequence = text.substr(at, std::max<std::size_t>(length, 1));
     const std::uint32_t c = code_point_of(sequence);
