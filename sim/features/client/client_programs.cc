@@ -23,7 +23,9 @@ class Process {
         platform_(world, network_, rng.derive("platform")),
         cluster_({.hosts = network_.draw_addresses(),
                   .node_timeout = node_timeout_,
-                  .own_commit = program == Program::shell},
+                  .own_commit = program == Program::shell,
+                  .prefers_first =
+                      program == Program::library && rng.derive("prefers first").chance(1, 4)},
                  platform_) {
     for (std::uint64_t i = 0; i < connections; ++i)
       generated::add_runner(world, runners_.emplace_back(world, platform_, cluster_, program,

@@ -79,6 +79,7 @@ struct AddressListParser {
     if (name == "foreign_keys" || name == "fk") return read_switch(setting, list.foreign_keys);
     if (name == "ignore_authorizer") return read_switch(setting, list.ignores_authorizer);
     if (name == "disposable") return read_switch(setting, list.is_disposable);
+    if (name == "prefer_first") return read_switch(setting, list.prefers_first);
     if (name == "timeout") return read_timeout(value, list.timeout);
     if (name == "node_timeout") return read_timeout(value, list.node_timeout);
     if (name == "tls") {
@@ -89,9 +90,11 @@ struct AddressListParser {
     }
     std::string* const file = file_named(name);
     if (file == nullptr && name != "user" && name != "server_functions")
-      return fail(Errc::invalid,
-                  "is unknown. The options are user, tls, ca_file, cert_file, key_file, timeout, "
-                  "node_timeout, foreign_keys, server_functions, ignore_authorizer and disposable");
+      return fail(
+          Errc::invalid,
+          "is unknown. The options are user, tls, ca_file, cert_file, key_file, timeout, "
+          "node_timeout, prefer_first, foreign_keys, server_functions, ignore_authorizer and "
+          "disposable");
     if (value.empty()) return fail(Errc::invalid, "needs a value");
     if (name == "user") return set_user(value);
     if (file != nullptr) {
@@ -194,7 +197,8 @@ std::string with_absolute_files(std::string_view text) {
 }
 
 Result<ClusterOptions> cluster_options(const AddressList& list, const std::string& password) {
-  ClusterOptions options{.hosts = list.hosts, .node_timeout = list.node_timeout};
+  ClusterOptions options{
+      .hosts = list.hosts, .node_timeout = list.node_timeout, .prefers_first = list.prefers_first};
   if (!list.user.empty()) {
     if (password.empty())
       return fail(Errc::invalid,

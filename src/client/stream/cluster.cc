@@ -90,6 +90,7 @@ void Cluster::report_failure(std::size_t node, bool is_silence, const std::strin
   if (is_silence) members_[node].skips = kLookupsWithoutSilentNode;
   if (node != preferred_) return;
   preferred_ = (node + 1) % size();
+  has_failed_ = true;
   requests_left_ = 0;
   interval_ = kLookupIntervalMin;
 }
@@ -108,6 +109,7 @@ Status Cluster::look_up(SharedLock& lock) {
   });
   if (best != survey.own.end()) preferred_ = best->first;
   if (best == survey.own.end() || !knows_leader(best->second)) forget_skips();
+  has_failed_ = false;
   requests_left_ = needs_vote_ ? 0 : interval_;
   interval_ = std::min(2 * interval_, kLookupIntervalMax);
   return {};
@@ -147,7 +149,8 @@ Result<Cluster::Asked> Cluster::vote(SharedLock& lock) {
 
 Cluster::Survey Cluster::find_leader(SharedLock& lock, const Asked& known) {
   Survey survey;
-  const std::size_t first = preferred_;
+  // A node that knows a leader may still fail requests, so the lookup after a failure passes it.
+  const std::size_t first = options_.prefers_first && !has_failed_ ? 0 : preferred_;
   for (std::size_t i = 0; i < size(); ++i) {
     const std::size_t node = (first + i) % size();
     const auto report = known.contains(node) ? known.at(node) : ask_unless_skipped(lock, node);
@@ -160,8 +163,8 @@ Cluster::Survey Cluster::find_leader(SharedLock& lock, const Asked& known) {
       continue;
     }
     survey.own[node] = *report;
-    if (report->status != kLeads) continue;
-    interval_ = kLookupIntervalMax;
+    if (options_.prefers_first ? !knows_leader(*report) : report->status != kLeads) continue;
+    if (!options_.prefers_first || node == 0) interval_ = kLookupIntervalMax;
     break;
   }
   return survey;

@@ -30,8 +30,9 @@ class Cluster {
   // The other functions are for Call. A node is named by the index of its address.
   [[nodiscard]] std::size_t size() const { return members_.size(); }
   [[nodiscard]] Endpoint& endpoint(std::size_t node) { return members_[node].endpoint; }
-  // Returns `wanted`, or else the leader if it is listed and responds, or else another node. The
-  // errors are those of Identity::elect() and Identity::review().
+  // Returns `wanted`, or else the leader if it is listed and responds, or else another node. With
+  // `prefers_first`, the first listed node that knows a leader takes the leader's place. The errors
+  // are those of Identity::elect() and Identity::review().
   Result<std::size_t> choose(std::optional<std::size_t> wanted);
   // Learns from a response of /v3/pipeline.
   void note(std::size_t node, const Answer& answer);
@@ -74,7 +75,8 @@ class Cluster {
   std::deque<Member> members_;
   Identity identity_;
   std::size_t preferred_ = 0;
-  int requests_left_ = 0;  // Until the next lookup.
+  bool has_failed_ = false;  // The preferred node has failed since the last lookup.
+  int requests_left_ = 0;    // Until the next lookup.
   int interval_;
   bool needs_vote_;
   std::map<std::string, std::int64_t> indexes_;  // By cluster ID. Release 0.4.0 reports none.

@@ -24,6 +24,8 @@ struct ClusterOptions {
   // A node that is silent for this long is asked whether it is alive.
   Duration node_timeout = seconds(3);
   bool own_commit = false;  // No write shares its commit with another request.
+  // The first listed node that knows a leader is used in place of the leader.
+  bool prefers_first = false;
   // It is told about doubts concerning the cluster's identity, and must not use the client.
   std::function<void(const std::string&)> warn = {};
 };
