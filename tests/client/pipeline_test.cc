@@ -77,6 +77,78 @@ TEST(ReplyReader, refuses_a_response_that_does_not_fit_its_request) {
   EXPECT_FALSE(read_bytewise(R"({"results":[]})", 0));
 }
 
+Result<Reply> read_cell(const std::string& cell) {
+  return read_bytewise(response(R"({"cols":[{}],"rows":[[)" + cell + "]]}"));
+}
+
+TEST(ReplyReader, takes_the_members_of_a_value_in_any_order_and_skips_unknown_ones) {
+  auto reply = read_bytewise(
+      response(R"({"cols":[{},{}],"rows":[)"
+               R"([{"value":"a\n","new":{"type":"x","value":[1]},"type":"text","value":"b"},)"
+               R"({"value":-1.50e3,"type":"float"}],)"
+               R"([{"base64":"","type":"blob"},{"t\u0079pe":"null","value":"x"}]]})"));
+  ASSERT_TRUE(reply) << reply.error().text;
+  EXPECT_EQ(all_of(reply->results.at(0).rows),
+            (std::vector<Row>{Row{Value{Type::text, "a\n"}, Value{Type::real, "-1.50e3"}},
+                              Row{Value{Type::blob, ""}, Value{}}}));
+}
+
+TEST(ReplyReader, keeps_zero_bytes_and_the_extreme_integers) {
+  auto reply = read_bytewise(response(
+      R"({"cols":[{},{}],"rows":[)"
+      R"([{"type":"text","value":"a\u0000b"},{"type":"integer","value":"-9223372036854775808"}],)"
+      R"([{"type":"text","value":""},{"type":"integer","value":"9223372036854775807"}]]})"));
+  ASSERT_TRUE(reply) << reply.error().text;
+  EXPECT_EQ(all_of(reply->results.at(0).rows),
+            (std::vector<Row>{
+                Row{{Type::text, std::string("a\0b", 3)}, {Type::integer, "-9223372036854775808"}},
+                Row{{Type::text, ""}, {Type::integer, "9223372036854775807"}}}));
+}
+
+TEST(ReplyReader, refuses_a_malformed_value) {
+  EXPECT_TRUE(read_cell(R"({"type":"null"})"));
+  for (const char* const cell :
+       {"", "1", "[]", "{}", R"({"type":"date"})", R"({"type":["null"]})", R"({"type":"text"})",
+        R"({"type":"text","value":1})", R"({"type":"float","value":"1"})", R"({"type":"integer"})",
+        R"({"type":"integer","value":"9223372036854775808"})", R"({"type":"blob","value":"a"})",
+        R"({"type":"blob","base64":"Y"})", R"({"type":"blob","base64":1234})",
+        "{\"type\":\"text\",\"value\":\"\xff\"}"})
+    EXPECT_FALSE(read_cell(cell)) << cell;
+  EXPECT_FALSE(read_bytewise(response(R"({"cols":[{}],"rows":[1]})")));
+}
+
+TEST(ReplyReader, decodes_a_large_blob_in_pieces) {
+  for (const std::size_t size : {12'288U, 12'289U, 100'000U, 100'001U, 100'002U}) {
+    Value blob{Type::blob};
+    for (std::size_t i = 0; i < size; ++i) blob.bytes += static_cast<char>(i % 251);
+    std::string cell;
+    append_hrana(cell, blob);
+    std::erase(cell, '=');
+    auto reply = read_cell(cell);
+    ASSERT_TRUE(reply) << reply.error().text;
+    EXPECT_TRUE(all_of(reply->results.at(0).rows) == std::vector<Row>{Row{blob}}) << size;
+  }
+  // The padding falls on the end of the first piece.
+  EXPECT_FALSE(read_cell(R"({"type":"blob","base64":")" + std::string(16'383, 'A') + "=AAAA\"}"));
+}
+
+TEST(Spool, keeps_large_rows_in_their_place_and_in_the_digest) {
+  const auto rows_with = [](char last) {
+    const std::string large(100'000, 'a');
+    return std::vector<Row>{Row{Value{Type::text, large}}, Row{Value{Type::text, "b"}},
+                            Row{Value{Type::text, large + last}}};
+  };
+  Spool added;
+  Spool taken;
+  Spool other;
+  for (const Row& row : rows_with('c')) ASSERT_TRUE(added.add(row));
+  for (Row& row : rows_with('c')) ASSERT_TRUE(taken.take(row));
+  for (Row& row : rows_with('d')) ASSERT_TRUE(other.take(row));
+  EXPECT_EQ(added.digest(), taken.digest());
+  EXPECT_NE(other.digest(), taken.digest());
+  EXPECT_TRUE(all_of(taken) == rows_with('c'));
+}
+
 TEST(Spool, returns_rows_that_went_through_its_file) {
   std::vector<Row> rows;
   Spool spool;

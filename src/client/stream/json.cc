@@ -50,7 +50,8 @@ class JsonReader::Handler {
   static constexpr std::size_t max_key_size = static_cast<std::size_t>(-1);
   static constexpr std::size_t max_string_size = static_cast<std::size_t>(-1);
 
-  explicit Handler(Taker taker) : taker_(std::move(taker)) {}
+  Handler(Sink* sink, std::optional<std::string> sink_key, Taker taker)
+      : sink_(sink), sink_key_(std::move(sink_key)), taker_(std::move(taker)) {}
   Json root;
 
   bool on_document_begin(Ec&) { return true; }
@@ -61,15 +62,24 @@ class JsonReader::Handler {
   bool on_array_end(std::size_t, Ec&) { return close(); }
   bool on_key_part(json::string_view part, std::size_t, Ec&) { return more(part); }
   bool on_key(json::string_view part, std::size_t, Ec&) {
+    if (sink_depth_) {
+      sink_->key(text_.empty() ? view_of(part) : text_.append(view_of(part)), *sink_depth_);
+      text_.clear();
+      return true;
+    }
     more(part);
     open_.back().key = std::exchange(text_, {});
     return true;
   }
-  bool on_string_part(json::string_view part, std::size_t, Ec&) { return more(part); }
+  bool on_string_part(json::string_view part, std::size_t, Ec&) {
+    return sink_depth_ ? scalar(Json::Kind::string, part) : more(part);
+  }
   bool on_string(json::string_view part, std::size_t, Ec&) {
     return scalar(Json::Kind::string, part);
   }
-  bool on_number_part(json::string_view part, Ec&) { return more(part); }
+  bool on_number_part(json::string_view part, Ec&) {
+    return sink_depth_ ? number(part) : more(part);
+  }
   bool on_int64(std::int64_t, json::string_view part, Ec&) { return number(part); }
   bool on_uint64(std::uint64_t, json::string_view part, Ec&) { return number(part); }
   bool on_double(double, json::string_view part, Ec&) { return number(part); }
@@ -84,12 +94,17 @@ class JsonReader::Handler {
     std::string key;  // of the member that is being read
   };
 
+  static std::string_view view_of(json::string_view text) { return {text.data(), text.size()}; }
   bool more(json::string_view part) {
     text_.append(part.data(), part.size());
     return true;
   }
   bool number(json::string_view part) { return scalar(Json::Kind::number, part); }
   bool scalar(Json::Kind kind, json::string_view rest) {
+    if (sink_depth_) {
+      sink_->scalar(kind, view_of(rest), *sink_depth_);
+      return true;
+    }
     more(rest);
     Json value;
     value.kind = kind;
@@ -97,10 +112,21 @@ class JsonReader::Handler {
     return complete(std::move(value));
   }
   bool open(Json::Kind kind) {
+    if (sink_depth_) {
+      sink_->open(kind, (*sink_depth_)++);
+      return true;
+    }
+    const bool has_sink_key = open_.empty() ? !sink_key_ : open_.back().key == sink_key_;
+    if (sink_ != nullptr && kind == Json::Kind::array && has_sink_key) sink_depth_ = 0;
     open_.emplace_back().value.kind = kind;
     return true;
   }
   bool close() {
+    if (sink_depth_ && *sink_depth_ > 0) {
+      sink_->close(--*sink_depth_);
+      return true;
+    }
+    sink_depth_.reset();
     Json value = std::move(open_.back().value);
     open_.pop_back();
     if (taker_ && !open_.empty()) {
@@ -121,17 +147,24 @@ class JsonReader::Handler {
     return true;
   }
 
+  Sink* sink_;
+  std::optional<std::string> sink_key_;
+  std::optional<std::size_t> sink_depth_;  // It has a value inside an array that goes to the sink.
   Taker taker_;
   std::vector<Open> open_;
   std::string text_;  // of the scalar or key that is being read
 };
 
 struct JsonReader::Impl {
-  explicit Impl(Taker taker) : parser(json::parse_options{}, std::move(taker)) {}
+  Impl(Sink* sink, std::optional<std::string> key, Taker taker)
+      : parser(json::parse_options{}, sink, std::move(key), std::move(taker)) {}
   json::basic_parser<Handler> parser;
 };
 
-JsonReader::JsonReader(Taker taker) : impl_(std::make_unique<Impl>(std::move(taker))) {}
+JsonReader::JsonReader(Taker taker)
+    : impl_(std::make_unique<Impl>(nullptr, std::nullopt, std::move(taker))) {}
+JsonReader::JsonReader(Sink& sink, std::optional<std::string> key, Taker taker)
+    : impl_(std::make_unique<Impl>(&sink, std::move(key), std::move(taker))) {}
 JsonReader::~JsonReader() = default;
 
 Status JsonReader::put(std::string_view bytes) {

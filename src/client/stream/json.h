@@ -2,8 +2,10 @@
 // is what was sent, be it 64 bits wide.
 #pragma once
 
+#include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,7 +44,22 @@ class JsonReader {
   // taken, and is no part of what contains it.
   using Taker = std::function<bool(const Place&, Json&)>;
 
+  // Gets the elements of an array piece by piece, and they stay out of the tree. The depth of an
+  // element is 0, and that of its own members, keys and elements is 1.
+  class Sink {
+   public:
+    virtual ~Sink() = default;
+    virtual void open(Json::Kind kind, std::size_t depth) = 0;
+    virtual void close(std::size_t depth) = 0;
+    virtual void key(std::string_view name, std::size_t depth) = 0;
+    // A scalar's text comes in one or more parts.
+    virtual void scalar(Json::Kind kind, std::string_view part, std::size_t depth) = 0;
+  };
+
   explicit JsonReader(Taker taker = {});
+  // `sink` outlives it, and gets the elements of each array whose key is `key`. Without a key, it
+  // gets those of the outermost array.
+  JsonReader(Sink& sink, std::optional<std::string> key, Taker taker = {});
   ~JsonReader();
   JsonReader(const JsonReader&) = delete;
   JsonReader& operator=(const JsonReader&) = delete;

@@ -7,6 +7,9 @@ namespace lockstep::client {
 namespace {
 
 void append_stmt(std::string& out, const Statement& statement) {
+  // Without room for the end of the request, large arguments would be copied once more.
+  constexpr std::size_t kRestBytes = 512;
+  out.reserve(out.size() + (2 * statement.sql.size()) + statement.arguments.size() + kRestBytes);
   out.append(R"("stmt":{"sql":)").append(json_string(statement.sql));
   if (!statement.arguments.empty()) out.append(R"(,"args":[)").append(statement.arguments) += ']';
   if (!statement.stamp.empty()) out.append(R"(,"stamp":)").append(json_string(statement.stamp));
@@ -111,19 +114,14 @@ void Pipeline::add_claim(const std::string& ticket) {
 
 ReplyReader::ReplyReader(std::size_t statement_count)
     : statement_count_(statement_count),
-      reader_([this](const JsonReader::Place& place, Json& value) { return take(place, value); }) {}
+      reader_(decoder_, "rows",
+              [this](const JsonReader::Place&, Json& value) { return take(value); }) {}
 
 Status ReplyReader::put(std::string_view bytes) {
   while (!is_past_parts_ && !bytes.empty() && status_) {
     is_past_parts_ = !part_ && bytes.front() != '[';
     if (is_past_parts_) break;
-    if (!part_) {
-      part_.emplace([this](const JsonReader::Place& place, Json& value) {
-        const bool is_row = place.path.size() == 1;
-        if (is_row && status_) status_ = add_row(value, parts_);
-        return is_row;
-      });
-    }
+    if (!part_) part_.emplace(part_decoder_, std::nullopt);
     const std::size_t end = bytes.find('\n');
     TRY(part_->put(bytes.substr(0, end)));
     if (end == std::string_view::npos) return status_;
@@ -135,23 +133,11 @@ Status ReplyReader::put(std::string_view bytes) {
   return status_;
 }
 
-// Rows and results leave the tree as soon as they are complete, because it takes much memory.
-bool ReplyReader::take(const JsonReader::Place& place, const Json& value) {
-  const auto& path = place.path;
-  const bool is_row = path.size() >= 2 && path[path.size() - 2] == "rows";
-  if (!is_row && value.find("cols") == nullptr) return false;
-  if (status_) status_ = is_row ? add_row(value, rows_) : add_result(value);
+// Results leave the tree as soon as they are complete, because it takes much memory.
+bool ReplyReader::take(const Json& value) {
+  if (value.find("cols") == nullptr) return false;
+  if (status_) status_ = add_result(value);
   return true;
-}
-
-Status ReplyReader::add_row(const Json& cells, Spool& rows) {
-  row_.clear();
-  for (const Json& cell : cells.items) {
-    std::optional<Value> value = value_from_hrana(cell);
-    if (!value) return malformed("a valid value");
-    row_.push_back(*std::move(value));
-  }
-  return rows.add(row_);
 }
 
 Status ReplyReader::add_result(const Json& json) {
@@ -175,10 +161,10 @@ Status ReplyReader::add_result(const Json& json) {
 
 Status ReplyReader::join_parts(StatementResult& last) {
   if (parts_.width() != last.columns.size()) return malformed("a value for each column");
-  while (true) {
-    TRY_ASSIGN(const bool has_row, last.rows.next(row_));
+  for (Row row;;) {
+    TRY_ASSIGN(const bool has_row, last.rows.next(row));
     if (!has_row) break;
-    TRY(parts_.add(row_));
+    TRY(parts_.take(row));
   }
   last.rows = std::move(parts_);
   return {};

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "client/stream/json.h"
+#include "client/stream/row_decoder.h"
 #include "client/stream/spool.h"
 #include "client/stream/statement.h"
 
@@ -100,20 +101,20 @@ class ReplyReader {
   Result<Reply> finish();
 
  private:
-  bool take(const JsonReader::Place& place, const Json& value);
-  Status add_row(const Json& cells, Spool& rows);
+  bool take(const Json& value);
   Status add_result(const Json& result);
   Status join_parts(StatementResult& last);
 
   const std::size_t statement_count_;
+  Status status_;
+  Spool parts_;
+  RowDecoder part_decoder_{parts_, status_};
   std::optional<JsonReader> part_;  // It reads a line of rows that precedes the response proper.
   bool is_past_parts_ = false;
-  Spool parts_;
-  JsonReader reader_;
-  Row row_;
   Spool rows_;  // Those of the result that is being read.
+  RowDecoder decoder_{rows_, status_};
+  JsonReader reader_;
   std::vector<StatementResult> results_;
-  Status status_;
 };
 
 }  // namespace lockstep::client

@@ -4,15 +4,24 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include <algorithm>
+#include <array>
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include <limits>
 #include <utility>
 
 namespace lockstep::client {
 namespace {
 
 constexpr std::size_t kSpoolBlockBytes = 4U << 20U;
+constexpr std::size_t kLargeValueBytes = 64U << 10U;
+
+bool is_large(const Row& row) {
+  return std::ranges::any_of(
+      row, [](const Value& each) { return each.bytes.size() >= kLargeValueBytes; });
+}
 
 std::string temporary_folder() {
   const char* const folder = std::getenv("TMPDIR");
@@ -31,21 +40,49 @@ Spool::File::~File() {
   if (pin != nullptr) ::munmap(pin, 1);
 }
 
-// A value is stored as its type, its length and its bytes.
 Status Spool::add(const Row& row) {
+  if (is_large(row)) {
+    Row copy = row;
+    return take(copy);
+  }
+  TRY(admit(row));
+  const std::size_t start = tail_.size();
+  append(row);
+  digest_.add(std::string_view(tail_).substr(start));
+  return {};
+}
+
+// A result often has a single large row, which is then never copied.
+Status Spool::take(Row& row) {
+  if (!is_large(row)) return add(row);
+  TRY(admit(row));
+  for (const Value& value : row) {
+    if (value.bytes.size() > std::numeric_limits<std::uint32_t>::max())
+      return fail(Errc::invalid, "a value exceeds 4 GiB");
+    digest_.add(static_cast<std::uint64_t>(value.type));
+    digest_.add(value.bytes);
+  }
+  large_row_ = std::exchange(row, {});
+  return {};
+}
+
+// Checks the width of a new row, and makes room for it.
+Status Spool::admit(const Row& row) {
   if (row.empty() || (width_ != 0 && row.size() != width_))
     return fail(Errc::invalid, "the rows of a result differ in width");
   width_ = row.size();
-  if (tail_.size() >= kSpoolBlockBytes) TRY(write_block());
-  const std::size_t start = tail_.size();
+  if (!large_row_.empty()) append(std::exchange(large_row_, {}));
+  return tail_.size() >= kSpoolBlockBytes ? write_block() : Status{};
+}
+
+// A value is stored as its type, its length and its bytes.
+void Spool::append(const Row& row) {
   for (const Value& value : row) {
     const auto length = static_cast<std::uint32_t>(value.bytes.size());
-    if (length != value.bytes.size()) return fail(Errc::invalid, "a value exceeds 4 GiB");
-    tail_ += static_cast<char>(value.type);
-    tail_.append(reinterpret_cast<const char*>(&length), sizeof length).append(value.bytes);
+    std::array<char, 1 + sizeof length> head{static_cast<char>(value.type)};
+    std::memcpy(&head[1], &length, sizeof length);
+    tail_.append(head.data(), head.size()).append(value.bytes);
   }
-  digest_.add(std::string_view(tail_).substr(start));
-  return {};
 }
 
 Status Spool::write_block() {
@@ -99,7 +136,11 @@ Result<bool> Spool::next(Row& row) {
     TRY(read_block());
     position_ = 0;
   }
-  if (block_.empty()) return false;
+  if (block_.empty()) {
+    if (large_row_.empty()) return false;
+    row = std::exchange(large_row_, {});
+    return true;
+  }
   row.resize(width_);
   for (Value& value : row) {
     std::uint32_t length = 0;

@@ -20,6 +20,8 @@ class Spool {
   // All rows must be added before the first is read. Errc::invalid: the row is empty, or differs in
   // width from the earlier ones. Errc::no_space: the file cannot be written.
   Status add(const Row& row);
+  // This is add(), but it takes the buffers of a large row, and leaves `row` empty then.
+  Status take(Row& row);
   // Reads the next row, and returns false after the last. Errc::io: the file cannot be read.
   Result<bool> next(Row& row);
 
@@ -38,11 +40,14 @@ class Spool {
     std::size_t bytes_read = 0;
   };
 
+  Status admit(const Row& row);
+  void append(const Row& row);
   Status write_block();
   Status read_block();
 
   std::unique_ptr<File> file_;
   std::string tail_;   // The rows after those of the file.
+  Row large_row_;      // It follows those of `tail_`, unless it is empty.
   std::string block_;  // The rows that are being read.
   std::size_t position_ = 0;
   std::size_t width_ = 0;

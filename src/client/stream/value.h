@@ -22,8 +22,6 @@ struct Value {
 using Row = std::vector<Value>;
 
 void append_hrana(std::string& out, const Value& value);
-// Returns nothing if `json` is malformed.
-std::optional<Value> value_from_hrana(const Json& json);
 
 // Returns nothing unless the whole text is a decimal integer of 64 bits.
 std::optional<std::int64_t> integer_of(std::string_view digits);
