@@ -13,6 +13,7 @@
 #include "api/json/json_number.h"
 #include "api/text/go_format.h"
 #include "api/text/lenient_base64.h"
+#include "base/base64.h"
 #include "base/bugs.h"
 #include "base/hash.h"
 #include "sql/util/nesting.h"
@@ -120,7 +121,9 @@ double real_of(std::string_view number) {
 
 Result<std::string> base64_member(Json object) {
   TRY_ASSIGN(const Json base64, member(object, "base64", JsonType::string));
-  std::optional<std::string> bytes = from_lenient_base64(base64.text());
+  // The lenient decoder first copies the text, which may be many megabytes.
+  std::optional<std::string> bytes = from_base64(base64.text());
+  if (!bytes) bytes = from_lenient_base64(base64.text());
   if (!bytes) return wrong("base64", "is not valid base64");
   return std::move(*bytes);
 }

@@ -1,6 +1,8 @@
 #include "api/hrana/results.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <cmath>
 #include <span>
 #include <string_view>
@@ -19,12 +21,19 @@ constexpr Tunable<std::size_t> kSampledCells{"hrana_sampled_cells", 1024};
 constexpr std::size_t kUsualResultBytes = 256;
 constexpr std::uint64_t kBytesPerValue = sizeof(sql::Cell) + 40;
 
+using namespace std::string_view_literals;
 using Origins = std::span<const std::optional<sql::ColumnOrigin>>;
 
 std::size_t content_size(const sql::Cell& cell) {
   if (const auto* text = std::get_if<std::string>(&cell)) return text->size();
   if (const auto* blob = std::get_if<sql::Bytes>(&cell)) return blob->value.size();
   return 0;
+}
+
+void append_integer(std::string& out, std::int64_t value) {
+  std::array<char, 20> digits{};
+  const char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), value).ptr;
+  out.append(digits.data(), static_cast<std::size_t>(end - digits.data()));
 }
 
 void append_base64_member(std::string& out, std::string_view bytes) {
@@ -49,17 +58,16 @@ struct ValueWriter {
   void add_base64(std::string_view bytes) const { append_base64_member(out += ',', bytes); }
   void operator()(wire::Null) const { out += R"({"type":"null"})"; }
   void operator()(std::int64_t value) const {
-    out += R"({"type":"integer","value":")";
-    out += std::to_string(value);
-    out += "\"}";
+    append_integer(out += R"({"type":"integer","value":")"sv, value);
+    out += "\"}"sv;
   }
   void operator()(double value) const {
-    out += R"({"type":"float","value":)";
+    out += R"({"type":"float","value":)"sv;
     append_real(out, value);
     out += '}';
   }
   void operator()(const std::string& value) const {
-    out += R"({"type":"text","value":)";
+    out += R"({"type":"text","value":)"sv;
     append_json_string(out, value);
     if (has_exact_text && !is_valid_utf8(value)) add_base64(value);
     out += '}';
@@ -75,7 +83,7 @@ struct PlainValueWriter {
   std::string& out;
 
   void operator()(wire::Null) const { out += "null"; }
-  void operator()(std::int64_t value) const { out += std::to_string(value); }
+  void operator()(std::int64_t value) const { append_integer(out, value); }
   // Only its spelling tells a float from an integer.
   void operator()(double value) const {
     const std::size_t begin = out.size();
@@ -119,8 +127,24 @@ void append_columns(std::string& out, const sql::Columns& columns, Origins origi
   out += ']';
 }
 
+// Returns a size that the rows usually do not exceed, including the end of their result.
+std::size_t estimate_size(const sql::Rows& rows) {
+  constexpr std::size_t kUsualMarkupBytes = 36;
+  std::size_t bytes = kUsualResultBytes;
+  for (const sql::Cell& cell : rows.cells) {
+    const std::size_t content = content_size(cell);
+    bytes +=
+        kUsualMarkupBytes + content + (std::holds_alternative<sql::Bytes>(cell) ? content / 3 : 0);
+  }
+  return bytes;
+}
+
 // Returns false as soon as the limit is exceeded.
 bool append_rows(std::string& out, const sql::Rows& rows, const ResultFormat& format) {
+  // A string that grows copies all rows so far, and a large blob with them.
+  if (const std::size_t size = out.size() + estimate_size(rows);
+      !format.is_plain && size <= format.bytes_max)
+    out.reserve(size);
   const std::size_t width = rows.columns.size();
   for (std::size_t first = 0; first < rows.cells.size(); first += width) {
     out += format.cursor_step ? R"({"type":"row","row":[)" : first == 0 ? "[" : ",[";
