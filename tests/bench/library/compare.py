@@ -83,11 +83,11 @@ def figure(text: str, target: str, is_met: bool) -> None:
 
 def report_pages(driver: str, variant: str, ours: Worker, theirs: Worker) -> None:
     our_ms, their_ms = (1000 * median(each.medians) for each in (ours, theirs))
-    text = (f"p50 {our_ms:.2f} ms, {our_ms / their_ms:.2f} x PostgreSQL's {their_ms:.2f} ms, "
+    text = (f"p50 {our_ms:.2f} ms, PostgreSQL's {their_ms:.2f} ms, ratio {their_ms / our_ms:.2f}, "
             f"{ours.requests / ours.pages / STATEMENTS_IN_PAGE:.2f} requests for each statement")
     if target := TARGETS.get(variant):
         figure(f"{driver}, five reads and one write, {variant} statements: {text}",
-               f"<= {target} x", our_ms / their_ms <= target)
+               f">= {1 / target:.2f}", our_ms / their_ms <= target)
     else:
         figure(f"{driver}, a connection for each page: {text}, new sockets in "
                f"{ours.rounds_with_new_socket} rounds", "no new socket",
