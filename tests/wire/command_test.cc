@@ -235,6 +235,20 @@ TEST(Commands, headers_that_are_not_canonical_are_refused) {
   }
 }
 
+TEST(Commands, only_a_stamped_command_has_a_stamp_and_it_is_the_last_one) {
+  CommandWriter writer(CommandKind::request, false, false, {});
+  writer.statement("SELECT random()");
+  std::string bytes = writer.take();
+  EXPECT_FALSE(stamp_of(bytes));
+  for (const Stamp& stamp : {Stamp{.now = {1'700'000'000'000}, .seed = {3, UINT64_MAX}}, Stamp{}}) {
+    stamp_command(bytes, stamp);
+    const Stamp found = stamp_of(bytes).value();
+    EXPECT_EQ(found.now.unix_ms, stamp.now.unix_ms);
+    EXPECT_EQ(found.seed.low, stamp.seed.low);
+    EXPECT_EQ(found.seed.high, stamp.seed.high);
+  }
+}
+
 TEST(Commands, counts_beyond_the_bytes_reserve_nothing) {
   std::string bytes = CommandWriter(CommandKind::execute, false, false, {}).take();
   bytes.replace(36, 4, "\xff\xff\xff\xff");

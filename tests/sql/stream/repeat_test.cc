@@ -60,6 +60,21 @@ TEST(Repeat, every_kind_of_different_outcome_is_a_conflict) {
   }
 }
 
+// Below cluster version 4, a leader must compute the digests of release 0.6.0.
+TEST(Repeat, a_failed_insert_that_keeps_another_rowid_is_a_conflict_from_cluster_version_4) {
+  for (const bool has_failure_digests : {false, true}) {
+    StreamRig rig({kTable, "INSERT INTO t VALUES(1,'old',0)"});
+    rig.has_failure_digests = has_failure_digests;
+    TransactionRecord record{.begins = true};
+    const StreamProgress failed =
+        rig.extend(record, {"INSERT OR FAIL INTO t(name) VALUES('kept'),('old')"});
+    ASSERT_EQ(failed.state.counters.last_insert_id, 2);
+    record.statements.at(0).keys.clear();
+    rig.write({"INSERT INTO t VALUES(50,'other',0)"});
+    EXPECT_EQ(rig.commit(record).conflict.has_value(), has_failure_digests);
+  }
+}
+
 TEST(Repeat, a_change_that_the_client_could_not_see_is_no_conflict) {
   StreamRig rig({kTable, "INSERT INTO t VALUES(1,'old',0)"});
   TransactionRecord record{.begins = true};

@@ -89,6 +89,7 @@ StreamWork StreamRig::job(const TransactionRecord& record,
                   .reads_valid_at = reads_valid_at,
                   .is_concurrent = is_concurrent,
                   .expects_transaction = true};
+  work.has_failure_digests = has_failure_digests;
   for (const std::string& sql : statements) {
     wire::CommandWriter writer(wire::CommandKind::request, false, false, {});
     writer.statement(sql);

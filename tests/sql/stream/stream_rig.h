@@ -36,8 +36,9 @@ class StreamRig {
   std::vector<std::string> payloads;  // Of all applied entries.
   GeneratedKeys reserved;             // For all later writes and jobs.
   bool foreign_keys = true;
-  LogIndex reads_valid_at;  // This and the next are for all later jobs.
+  LogIndex reads_valid_at;  // This and the next two are for all later jobs.
   bool is_concurrent = false;
+  bool has_failure_digests = true;
 
  private:
   void apply();
