@@ -18,20 +18,23 @@ bool is_plain(std::string_view id) {
          std::ranges::all_of(id, [](char c) { return c > ' ' && c < 0x7f; });
 }
 
-// A baton gives access to an open transaction, so it stays out of the log.
-std::string without_baton(std::string body) {
-  constexpr std::string_view kName = R"("baton")";
-  const std::size_t name = body.find(kName);
-  if (name == std::string::npos) return body;
-  const std::size_t quote = body.find_first_not_of(": \t\r\n", name + kName.size());
-  if (quote == std::string::npos || body[quote] != '"') return body;
-  return body.replace(quote + 1, body.find('"', quote + 1) - quote - 1, "...");
+// A baton gives access to an open transaction, and a stamp tells a statement's random values, so
+// both stay out of the log.
+std::string without_secrets(std::string body) {
+  for (const std::string_view name : {R"("baton")", R"("stamp")"}) {
+    for (std::size_t at = 0; (at = body.find(name, at)) != std::string::npos;) {
+      at = body.find_first_not_of(": \t\r\n", at + name.size());
+      if (at == std::string::npos || body[at] != '"') continue;
+      body.replace(at + 1, body.find('"', at + 1) - at - 1, "...");
+    }
+  }
+  return body;
 }
 
 std::string describe(const Request& request) {
   std::string what = request.method + " " + request.target.substr(0, kShownBytes);
   if (request.body.empty()) return what;
-  what += " " + without_baton(request.body.substr(0, kShownBytes));
+  what += " " + without_secrets(request.body.substr(0, kShownBytes));
   if (request.body.size() > kShownBytes)
     what += " (" + std::to_string(request.body.size()) + " bytes in total)";
   return what;

@@ -120,6 +120,24 @@ TEST_F(HranaEndpoints, the_slow_query_log_does_not_show_batons) {
   EXPECT_TRUE(log.all[0].contains(R"({"baton": "...","requests")")) << log.all[0];
 }
 
+TEST_F(HranaEndpoints, the_slow_query_log_does_not_show_stamps) {
+  LogLines log;
+  log_ = &log;
+  slow_query_ = milliseconds(1);
+  start(Standing::follower);
+  reply_once(does_not_lead());
+  reply_once(done_elsewhere());
+  // The log shows the first 500 bytes, which end inside the last stamp.
+  std::string body =
+      R"({"requests":[{"type":"execute","stmt":{"sql":"A","stamp":"1.1.5eed.5eed"}},)"
+      R"({"type":"execute","stmt":{"stamp" : "1.2.5eed.5eed","sql":"B)";
+  body.resize(478, ' ');
+  send("POST", "/v2/pipeline", body + R"(","stamp":"1.3.5eed.5eed"}}]})");
+  ASSERT_EQ(log.all.size(), 1U);
+  EXPECT_TRUE(log.all[0].contains(R"("sql":"A","stamp":"..."})")) << log.all[0];
+  EXPECT_FALSE(log.all[0].contains("5eed")) << log.all[0];
+}
+
 TEST(BearerToken, is_the_credentials_or_their_base64) {
   for (const char* value : {"Bearer bob:a:?>", "bearer Ym9iOmE6Pz4=", "Bearer Ym9iOmE6Pz4"}) {
     const Login login = login_of({{"authorization", value}}).value();
