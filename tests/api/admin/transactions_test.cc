@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 
 #include "api/json/json_object.h"
 
@@ -51,6 +52,23 @@ TEST(TransactionsStatus, metrics_rank_five_statements_without_their_text) {
     EXPECT_TRUE(text.contains(line)) << line;
   EXPECT_FALSE(text.contains("rank=\"6\""));
   EXPECT_FALSE(text.contains("secret"));
+}
+
+TEST(TransactionsStatus, metrics_count_claims_by_result_and_empty_commits) {
+  node::StreamsStatus status{.empty_commits = 200};
+  using enum node::ClaimResult;
+  std::uint64_t count = 0;
+  for (const node::ClaimResult result : {accepted, stale, owner_alive, not_open})
+    status.claims.at(std::to_underlying(result)) = ++count;
+  MetricsText out;
+  write_transactions(out, status);
+  const std::string text = out.take();
+  for (const char* line : {"\nlockstep_transaction_claims_total{result=\"accepted\"} 1\n",
+                           "\nlockstep_transaction_claims_total{result=\"stale\"} 2\n",
+                           "\nlockstep_transaction_claims_total{result=\"owner_alive\"} 3\n",
+                           "\nlockstep_transaction_claims_total{result=\"not_open\"} 4\n",
+                           "\nlockstep_transaction_empty_commits_total 200\n"})
+    EXPECT_TRUE(text.contains(line)) << line;
 }
 
 }  // namespace THIS_FILE

@@ -5,6 +5,7 @@
 #include <bit>
 #include <cmath>
 #include <limits>
+#include <tuple>
 
 #include "api/hrana/commit_analysis.h"
 #include "api/json/json_weight.h"
@@ -187,6 +188,55 @@ TEST(HranaPipeline, only_a_request_that_cannot_commit_is_called_harmless) {
 
 TEST(HranaPipeline, the_tree_of_a_body_counts_towards_the_memory_budget) {
   EXPECT_EQ(JsonWeight().of(R"({"a,:":[1,2]})"), 3 * JsonWeight::kNodeBytes);
+}
+
+std::string claim_body(const std::string& claim, const std::string& stamp) {
+  return R"({"claim":)" + claim + R"(,"requests":[)" + execute("S", R"(,"stamp":)" + stamp) + "]}";
+}
+
+TEST(HranaPipeline, a_claim_and_its_stamps_are_read_with_the_option) {
+  const Pipeline pipeline =
+      parse_pipeline(claim_body(R"("1.a.b.3.10")", R"("1.3e8.7.0")"), Endpoint::pipeline, true)
+          .value();
+  EXPECT_EQ(pipeline.claim,
+            (node::Ticket{.stream = 10, .owner = 11, .term = Term{3}, .index = LogIndex{16}}));
+  const std::string& command = pipeline.operations.at(0).steps.at(0).command;
+  for (const std::string& each : {command, with_sql(command, "stored SQL")}) {
+    const wire::Stamp stamp = wire::stamp_of(each).value();
+    EXPECT_EQ(std::tuple(stamp.now.unix_ms, stamp.seed.low, stamp.seed.high),
+              std::tuple(1000, 7U, 0U));
+  }
+}
+
+TEST(HranaPipeline, a_cursor_has_no_claim_and_no_stamps) {
+  const Pipeline cursor = parse_pipeline(R"({"claim":"1.a.b.3.10","batch":{"steps":[)"
+                                         R"({"stmt":{"sql":"S","stamp":"1.3e8.7.0"}}]}})",
+                                         Endpoint::cursor, true)
+                              .value();
+  EXPECT_FALSE(cursor.claim);
+  EXPECT_FALSE(wire::stamp_of(cursor.operations.at(0).steps.at(0).command));
+}
+
+TEST(HranaPipeline, a_malformed_claim_or_stamp_is_named_but_not_quoted) {
+  const auto complaint = [](const std::string& claim, const std::string& stamp) {
+    const auto pipeline = parse_pipeline(claim_body(claim, stamp), Endpoint::pipeline, true);
+    return pipeline ? "accepted" : pipeline.error().message;
+  };
+  EXPECT_EQ(complaint("null", "null"), "accepted");
+  EXPECT_TRUE(complaint(R"("1.a.b.3")", "null").contains("claim"));
+  EXPECT_TRUE(complaint("7", "null").contains("claim"));
+  const std::string of_stamp = complaint("null", R"("1.3e8.5eed")");
+  EXPECT_TRUE(of_stamp.contains("requests[0].stmt.stamp")) << of_stamp;
+  EXPECT_FALSE(of_stamp.contains("5eed")) << of_stamp;
+}
+
+// A key that was used without them must still match.
+TEST(HranaPipeline, a_claim_and_its_stamps_do_not_change_the_digest) {
+  EXPECT_EQ(
+      parse_pipeline(claim_body(R"("1.a.b.3.10")", R"("1.3e8.7.0")"), Endpoint::pipeline, true)
+          .value()
+          .digest,
+      parsed(execute("S")).digest);
 }
 
 }  // namespace THIS_FILE
