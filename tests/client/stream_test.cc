@@ -2,58 +2,13 @@
 
 #include <gtest/gtest.h>
 
-#include <deque>
-#include <memory>
 #include <optional>
 #include <string>
-#include <utility>
+
+#include "tests/client/scripted_node.h"
 
 namespace lockstep::client {
 namespace THIS_FILE {
-
-// A node that gives its responses in order. An empty one is a connection that breaks.
-class ScriptedNode final : public Platform {
- public:
-  std::deque<std::optional<Answer>> responses;
-
-  Result<std::unique_ptr<Transport>> connect(const HostPort&, const Patience&,
-                                             std::shared_ptr<const tls::Context>) override {
-    return std::make_unique<Connection>(*this);
-  }
-  TimePoint now() override { return now_; }
-  void sleep(Duration span, int) override { now_ += span; }
-  bool is_stopped(int) override { return false; }
-  std::array<std::uint64_t, 2> random_bits() override { return {++draws_, 0}; }
-  std::int64_t process_id() override { return 1; }
-  Waiter* waiter() override { return nullptr; }
-  void lock() override {}
-  void unlock() override {}
-
- private:
-  struct Connection final : Transport {
-    explicit Connection(ScriptedNode& owner) : node(owner) {}
-    bool usable() override { return true; }
-    [[nodiscard]] bool was_left_usable() const override { return true; }
-    Result<Answer> exchange(const Request& request, const Patience&,
-                            const Receiver& receiver) override {
-      if (!request.body.contains("stmt"))
-        return Answer{.status = 200, .headers = {{"x-lockstep-index", "1"}}, .body = ""};
-      std::optional<Answer> answer;
-      if (!node.responses.empty()) {
-        answer = std::move(node.responses.front());
-        node.responses.pop_front();
-      }
-      if (!answer) return fail(Errc::unknown, "the connection was reset");
-      if (answer->status == 200) TRY(receiver(*answer, std::exchange(answer->body, {})));
-      return *std::move(answer);
-    }
-
-    ScriptedNode& node;
-  };
-
-  TimePoint now_;
-  std::uint64_t draws_ = 0;
-};
 
 std::string error_of(const std::string& code) {
   return R"({"code":")" + code + R"(","message":"failed"})";

@@ -64,6 +64,14 @@ std::size_t connection_limit() {
          kSpareDescriptors;
 }
 
+// Tells a driver that the real time of a response means nothing, so that it makes no claim while
+// its request is held or the machine is busy (docs/reference/claims.md).
+api::Response with_clock(api::Response response, const Session& session) {
+  if (!session.options().follows_real_time)
+    response.headers.emplace_back("X-Lockstep-Clock", "virtual");
+  return response;
+}
+
 }  // namespace
 
 std::vector<std::string> Ports::environment(std::uint64_t seed) const {
@@ -328,7 +336,8 @@ void HttpFront::dispatch(Connection& connection) {
   api::Request request = std::move(connection.parser.request());
   if (connection.port == ports_.node_addresses.size())
     return connection.respond(handle_control(session_, request), keep_alive);
-  if (scheduler_.is_liveness_check(request, real_now())) return connection.respond({}, keep_alive);
+  if (scheduler_.is_liveness_check(request, real_now()))
+    return connection.respond(with_clock({}, session_), keep_alive);
   background_.note_request();
   connection.is_waiting = true;
   connection.ticket = scheduler_.arrive(
@@ -340,7 +349,7 @@ void HttpFront::dispatch(Connection& connection) {
         }
         connection.is_waiting = false;
         if (!response) return connection.reset();
-        connection.respond(std::move(*response), keep_alive);
+        connection.respond(with_clock(std::move(*response), session_), keep_alive);
       },
       real_now());
 }

@@ -139,7 +139,9 @@ Endpoint::Exchanged Endpoint::exchange(Channel& channel, Request request, Patien
   auto answer = channel.connection->exchange(request, patience, receiver);
   if (answer) {
     const Duration taken = platform_.now() - start;
-    channel.round_trip = std::min(taken, channel.round_trip.value_or(taken));
+    // Real time must not decide a run of `lockstep-sim`. Without a round trip, no response is late.
+    if (header_of(*answer, "x-lockstep-clock") != "virtual")
+      channel.round_trip = std::min(taken, channel.round_trip.value_or(taken));
     note_answer(platform_.waiter(), *answer, address_);
     channel.token = header_of(*answer, "x-lockstep-node");
     return *std::move(answer);
