@@ -173,6 +173,22 @@ TEST(Race, names_a_conditional_write_whose_count_was_ignored) {
   EXPECT_TRUE(race_advice(race).contains("roll back and read again if the count is 0"));
 }
 
+TEST(Race, names_a_conditional_write_that_waited_for_the_other_commit_and_committed_nothing) {
+  History history;
+  history.add(1, "SELECT n FROM t");
+  history.add(2, "BEGIN; UPDATE t SET n = 1");
+  RequestRecord& missed = history.add(1, "BEGIN; UPDATE t SET n = 1 WHERE n = 0");
+  missed.changes_rows = false;
+  missed.changes_no_row = true;
+  const RequestRecord& other = history.add(2, "COMMIT");
+  RequestRecord& empty = history.add(1, "COMMIT");
+  empty.may_commit_empty = true;
+  empty.committed_at = 0;
+  empty.sent_after = other.committed_at;
+  history.add(1, "INSERT INTO u VALUES (1)");
+  EXPECT_EQ(history.race().value().missed, &missed);
+}
+
 TEST(Race, shows_the_write_to_its_table_even_if_that_came_before_the_read) {
   History history;
   history.add(2, "BEGIN; INSERT INTO u VALUES (1)");
@@ -277,6 +293,20 @@ TEST(RetryBudget, is_not_renewed_by_another_clients_success) {
   }
   EXPECT_TRUE(budget.is_spent());
   budget.count(history.add(1, "UPDATE t SET n = 1"));
+  EXPECT_FALSE(budget.is_spent());
+}
+
+TEST(RetryBudget, is_renewed_by_an_empty_commit) {
+  History history;
+  RetryBudget budget;
+  RequestRecord& failed = history.add(1, "BEGIN IMMEDIATE");
+  failed.outcome = check::Outcome::info;
+  for (unsigned i = 0; i < kFailuresMax; ++i) budget.count(failed);
+  RequestRecord& commit = history.add(1, "COMMIT");
+  budget.count(commit);
+  EXPECT_TRUE(budget.is_spent());
+  commit.may_commit_empty = true;
+  budget.count(commit);
   EXPECT_FALSE(budget.is_spent());
 }
 

@@ -18,6 +18,21 @@ bool may_commit(const RequestRecord& request, const StatementsSummary& statement
   return request.transaction == 0 && request.access.work_shape == statements.access.work_shape;
 }
 
+// Whether the statements can all have come from this request.
+bool may_hold_all(const RequestRecord& request, const StatementsSummary& statements) {
+  const SqlAccess& own = request.access;
+  return (request.transaction == 0 || request.transaction == request.id) &&
+         own.work_shape == statements.access.work_shape &&
+         own.leaves_transaction.has_value() == statements.access.leaves_transaction.has_value();
+}
+
+// An empty commit is still open when the write that has waited for it is proposed.
+bool is_better_match(const RequestRecord& older, const RequestRecord& newer,
+                     const StatementsSummary& statements) {
+  if (newer.may_commit_empty) return may_hold_all(older, statements);
+  return !may_commit(newer, statements) && may_commit(older, statements);
+}
+
 // If not, the entry holds at most the request's key and its errors.
 bool has_effect(std::string_view command, const sql::CommandResult& result) {
   if (result.first_done != LogIndex{}) return false;
@@ -69,8 +84,7 @@ void CommitWatch::proposed(raft::Position at, const std::vector<std::string>& co
     const bool may_be_proposed =
         !each.is_proposed || (each.proposed_in < at.term.value && each.committed_at == 0);
     if (each.outcome || !each.place || !may_be_proposed || (of_stream && !each.is_hrana)) continue;
-    if (each.fingerprint == 0 &&
-        (best == nullptr || (!may_commit(*best, summary) && may_commit(each, summary))))
+    if (each.fingerprint == 0 && (best == nullptr || is_better_match(each, *best, summary)))
       best = &each;
     if (each.fingerprint != summary.fingerprint) continue;
     best = &each;

@@ -114,19 +114,21 @@ void Session::finish_webhook(api::WebhookReply reply) {
   if (options_.on_finished) options_.on_finished(journal_.back());
 }
 
-void Session::pause_before_request(ClientId client) {
+void Session::pause_before_request(const RequestRecord& request) {
   keeps_faults_ = keeps_faults_ && node_faults_.any();
   if (options_.follows_real_time) return;
   if (std::exchange(has_new_failure_, false) && budget_.is_spent() && !keeps_faults_) heal();
-  if (!calls_.empty() || open_transaction()) return;
-  if (!clients_[client].last_failed) return advance(kRequestPause);
-  const unsigned failures = std::clamp(budget_.failures(client), 1U, kFailuresMax + 1);
+  // A driver backs off before a retry, but not before a claim.
+  if (request.is_claim || !calls_.empty() || open_transaction()) return;
+  if (!clients_[request.client].last_failed) return advance(kRequestPause);
+  const unsigned failures = std::clamp(budget_.failures(request.client), 1U, kFailuresMax + 1);
   advance(std::min(kFirstRetryPause * (1U << (failures - 1)), kRetryPauseMax));
 }
 
 RequestRecord Session::describe(std::size_t node, const api::Request& request) const {
   RequestRecord record = describe_request(request);
   features_.describe(request, record);
+  streams_.describe(record);
   record.node = node;
   return record;
 }
@@ -153,7 +155,7 @@ void Session::assign_place(RequestRecord& record) {
 
 std::uint64_t Session::submit(RequestRecord described, api::Request request, Reply reply) {
   deliver_due_requests();
-  pause_before_request(described.client);
+  pause_before_request(described);
   RequestRecord& record = add_record(std::move(described));
   if (record.turn > 0) describe_queries(request, record);
   if (record.place) {
@@ -171,6 +173,7 @@ std::uint64_t Session::submit(RequestRecord described, api::Request request, Rep
 void Session::send(RequestRecord& record, api::Request request, Reply reply) {
   streams_.begin(record);
   record.sent = world_.now();
+  record.sent_after = commits_.committed().value;
   has_streams_ = has_streams_ || record.is_hrana;
   if (record.is_local_read) record.node = node_faults_.delayed().value_or(record.node);
   Machine& machine = world_.machine(record.node);
@@ -232,7 +235,8 @@ void Session::finish(std::uint64_t id) {
   streams_.finish(record);
   if (record.is_hrana && !record.is_lookup && (record.outcome != check::Outcome::ok || is_late))
     abandon_transaction();
-  if (!is_late) count_outcome(record);
+  // A claim is no attempt, and its result neither ends nor adds to its client's failures.
+  if (!is_late && !record.is_claim) count_outcome(record);
   // The timeline has a description only if something went wrong with it.
   if (record.only_describes && !is_routine(record)) trace_request(record, false);
   if (!record.only_describes || !is_routine(record)) trace_request(record, true);

@@ -161,7 +161,7 @@ class Session {
   };
 
   void run_until(const std::function<bool()>& enough, Duration bound);
-  void pause_before_request(ClientId client);
+  void pause_before_request(const RequestRecord& request);
   RequestRecord& add_record(RequestRecord described);
   void assign_place(RequestRecord& record);
   void send(RequestRecord& record, api::Request request, Reply reply);

@@ -12,6 +12,7 @@
 #include "api/http/params.h"
 #include "api/http/url.h"
 #include "api/json/json_request.h"
+#include "api/request/client_options.h"
 #include "base/hash.h"
 #include "sim/apptest/workload/sql_text.h"
 #include "sim/check/history/printable.h"
@@ -184,8 +185,18 @@ std::string unescaped_sql(std::string_view json) {
   return unescaped_json(sql);
 }
 
-void describe_hrana(std::string_view body, RequestRecord& record) {
+// The value of the first member called `name`, or "" if that is no string.
+std::string token_in(std::string_view json, std::string_view name) {
+  constexpr std::size_t kTokenBytesMax = 512;
+  if (!skip_to_member(json, name) || json.front() != '"') return "";
+  return std::string(string_after(json, "").substr(0, kTokenBytesMax));
+}
+
+void describe_hrana(std::string_view body, const api::ClientOptions& options,
+                    RequestRecord& record) {
   record.baton = baton_in(body);
+  if (options.claims) record.ticket = token_in(body, "claim");
+  record.may_commit_empty = options.empty_commit;
   if (has_member(body, "sql") || has_member(body, "sql_id")) record.place.emplace();
   record.is_lookup = !record.place && record.baton.empty();
   for (std::size_t i = 0; i < kStatementsScannedMax && skip_to_member(body, "sql"); ++i) {
@@ -226,9 +237,7 @@ std::string command_in(const api::Request& request, const api::Params& params) {
 }  // namespace
 
 std::string baton_in(std::string_view json) {
-  constexpr std::size_t kBatonBytesMax = 512;
-  if (!skip_to_member(json, "baton") || json.front() != '"') return "";
-  return std::string(string_after(json, "").substr(0, kBatonBytesMax));
+  return token_in(json, "baton");
 }
 
 void describe_queries(const api::Request& request, RequestRecord& record) {
@@ -261,6 +270,7 @@ void describe_effects(const api::Response& response, RequestRecord& record) {
   const bool counts = counts_a_row(body, record.is_hrana ? "affected_row_count" : "rows_affected");
   if (record.is_hrana) {
     record.next_baton = baton_in(response.body);
+    record.next_ticket = token_in(body, "ticket");
     record.is_conflict = body.contains("SQLITE_BUSY");
     record.is_refused = record.access.work_count == 1 && record.transaction == 0 &&
                         body.contains(R"("code":"SQLITE_)");
@@ -268,6 +278,8 @@ void describe_effects(const api::Response& response, RequestRecord& record) {
   ShownRows rows = record.is_hrana ? shown_hrana_rows(response.body, record.shown_statement)
                                    : shown_db_rows(response.body, record.shown_statement);
   if (!record.only_describes) record.returned = std::move(rows.text);
+  // The request that it repeats has reported these changes.
+  if (record.is_claim) return;
   // On /db/, the rows of RETURNING come without a count.
   record.changes_rows =
       !record.access.writes.empty() && (counts || (rows.has_rows && !record.is_hrana));
@@ -323,7 +335,7 @@ RequestRecord describe_request(const api::Request& request) {
                               path.starts_with("/db/request");
   if (has_statements || path.starts_with("/db/load")) record.place.emplace();
   if (record.is_hrana) {
-    describe_hrana(request.body, record);
+    describe_hrana(request.body, api::client_options_of(request), record);
     ShownHranaStatement shown = shown_hrana_statement(request.body);
     record.shown_statement = shown.position;
     record.arguments = std::move(shown.arguments);
@@ -383,6 +395,7 @@ bool is_routine(const RequestRecord& record) {
 }
 
 std::string request_name(const RequestRecord& record) {
+  if (record.is_claim) return "a claim";
   return record.place ? "request " + place_text(*record.place) : check::printable(record.route);
 }
 
@@ -409,6 +422,7 @@ std::string request_line(const RequestRecord& record, bool shows_client) {
                   seconds_text(record.sent),
                   shows_client && record.turn > 0 ? fmt::format("client {} ", record.client) : "",
                   record.node + 1, record.route);
+  if (record.is_claim) line += " (claim)";
   if (!record.sql.empty()) line += " " + request_sql(record);
   line += " -> " + (record.outcome ? record.result : "in progress");
   if (record.late_copy_of > 0) line += ", arrived late";

@@ -25,7 +25,7 @@ inline constexpr std::size_t kJournalRequestsMax = 10'000;
 
 struct RequestRecord {
   std::uint64_t id = 0;               // Counts all requests of the session, from 1.
-  std::optional<RequestPlace> place;  // Only a request with SQL has one.
+  std::optional<RequestPlace> place;  // Only a request with SQL has one, and no claim does.
   TimePoint sent{};
   std::size_t node = 0;
   std::string route;  // The method and the path.
@@ -37,6 +37,10 @@ struct RequestRecord {
   // It prepares its statement with Hrana's `describe`. `access` is that of the statement.
   bool only_describes = false;
   bool is_from_driver = false;  // Its SQL is a query that a driver sends for its own use.
+  // With it, a driver claims a transaction or repeats a request of it (docs/reference/claims.md).
+  // The application has not sent it, and never sees its response.
+  bool is_claim = false;
+  bool may_commit_empty = false;  // It is a COMMIT that gets no entry if nothing has changed.
   bool is_queued = false;
   bool is_local_read = false;  // It asks for level `none`.
   // Equal for requests with the same statements and values. For Hrana it is known only once the
@@ -46,8 +50,9 @@ struct RequestRecord {
   // proposed.
   std::uint64_t shape = 0;
 
-  ClientId client = 0;     // 0 for what the cluster sends to the application.
-  std::uint64_t turn = 0;  // Its position in the order, from 1; 0 if it was not ordered.
+  ClientId client = 0;  // 0 for what the cluster sends to the application.
+  // Its position in the order, from 1; 0 if it was not ordered. A claim shares the one before it.
+  std::uint64_t turn = 0;
   std::uint64_t late_turn =
       0;                      // The position at which its response was delivered, if that was held.
   RequestPlace own_place;     // Like `place`, but among the requests of its client.
@@ -60,6 +65,8 @@ struct RequestRecord {
   WallTime wall_time{};
   std::string baton;
   std::string next_baton;
+  std::string ticket;              // Only the first request of a claim has one.
+  std::string next_ticket;         // From its response.
   std::uint64_t transaction = 0;   // The ID of the request that began its transaction, or 0.
   std::uint64_t late_copy_of = 0;  // It is this delayed request, which has now arrived.
 
@@ -81,6 +88,7 @@ struct RequestRecord {
   std::uint64_t proposed_in = 0;    // The newest term in which one has.
   std::uint64_t committed_at = 0;   // The log index, if it changed the database.
   std::uint64_t missed_commit = 0;  // A write that this local read came too early to see.
+  std::uint64_t sent_after = 0;     // The last log index that was committed when it was sent.
 
   [[nodiscard]] bool has_fault(AppFaultKind kind) const { return fault && fault->kind == kind; }
   [[nodiscard]] bool was_aborted() const {
@@ -116,7 +124,7 @@ StatementsSummary summarize_commands(const std::vector<std::string>& commands);
 // Whether a report leaves the request out, because it executed none of the application's statements
 // and nothing went wrong with it.
 bool is_routine(const RequestRecord& record);
-// "request 7.2", or the route of a request without SQL.
+// "request 7.2", "a claim", or the route of a request without SQL.
 std::string request_name(const RequestRecord& record);
 // Its statement and values, or the route of a request without SQL.
 std::string request_sql(const RequestRecord& record);

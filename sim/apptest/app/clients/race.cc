@@ -30,7 +30,7 @@ bool tries_to_change(const RequestRecord& request) {
 }
 
 bool can_race(const RequestRecord& request) {
-  return request.turn != 0 && !request.only_describes && !is_routine(request);
+  return request.turn != 0 && !request.only_describes && !request.is_claim && !is_routine(request);
 }
 
 bool is_plain_read(const RequestRecord& request) {
@@ -132,9 +132,12 @@ std::size_t last_commit_ahead(const Journal& journal, std::size_t position, std:
 // writer. This moves each write behind the commits that the log has before its own.
 std::vector<const RequestRecord*> in_order_of_effect(const Journal& journal) {
   std::map<std::uint64_t, std::uint64_t> indexes;  // By transaction.
-  for (const RequestRecord& request : journal)
-    if (request.transaction != 0 && request.committed_at > 0)
-      indexes[request.transaction] = request.committed_at;
+  for (const RequestRecord& request : journal) {
+    if (request.transaction == 0) continue;
+    // An empty commit has no index. It takes the one that its entry would have had.
+    if (request.may_commit_empty) indexes[request.transaction] = request.sent_after + 1;
+    if (request.committed_at > 0) indexes[request.transaction] = request.committed_at;
+  }
   std::multimap<std::pair<std::size_t, std::uint64_t>, const RequestRecord*> ordered;
   for (std::size_t i = 0; i < journal.size(); ++i) {
     const RequestRecord& request = journal[i];
@@ -154,8 +157,8 @@ std::optional<Race> find_late_write(const Journal& journal) {
          ++other) {
       auto table = common_table(late->published, other->published);
       if (!table) table = common_table(late->published, other->access.reads);
-      if (table && !other->only_describes && other->outcome == check::Outcome::ok &&
-          overtakes(*other, *late))
+      if (table && !other->only_describes && !other->is_claim &&
+          other->outcome == check::Outcome::ok && overtakes(*other, *late))
         return Race{.first = &*late, .other = &*other, .table = *table};
     }
   }

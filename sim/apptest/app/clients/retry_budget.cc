@@ -33,7 +33,8 @@ void RetryBudget::count(const RequestRecord& request) {
     return;
   }
   if (!request.place) return;
-  const bool is_progress = !request.is_hrana || request.is_proposed;
+  const bool is_progress = !request.is_hrana || request.is_proposed ||
+                           (request.may_commit_empty && !request.is_conflict);
   for (auto each = debts_.begin(); each != debts_.end();) {
     const auto [kind, client] = each->first;
     Debt& debt = each->second;

@@ -18,10 +18,13 @@ auto arrival_rank(const Arrival& arrival) {
 
 void ClientNames::give(const Arrival& arrival, ClientId client) {
   arrival.request->client = client;
-  clients_.at(client - 1) = {.state = State::busy,
-                             .connection = arrival.connection,
-                             .content = arrival.request->content,
-                             .key = arrival.request->key};
+  Client& own = clients_.at(client - 1);
+  // After a claim, the client still has to send the request that failed.
+  if (!arrival.request->is_claim)
+    own = {.connection = arrival.connection,
+           .content = arrival.request->content,
+           .key = arrival.request->key};
+  own.state = State::busy;
   if (client == released_) is_expecting_ = false;
 }
 

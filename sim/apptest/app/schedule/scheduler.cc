@@ -171,13 +171,26 @@ void Scheduler::serve_lookup(Entries::iterator entry) {
   if (entry->second.state == State::finished) reply_and_erase(entry);
 }
 
+// A claim goes first and takes no turn, so an order holds only the application's requests. Unlike a
+// lookup it may have to wait for the writer, and other clients then get their turns.
+Scheduler::Entries::iterator Scheduler::next_claim() {
+  const auto is_held_claim = [](const Entry& entry) {
+    return entry.state == State::held && entry.record.is_claim;
+  };
+  const auto first = std::ranges::min_element(entries_, {}, [&](const auto& each) {
+    return std::pair(!is_held_claim(each.second), each.second.record.client);
+  });
+  return first != entries_.end() && is_held_claim(first->second) ? first : entries_.end();
+}
+
 void Scheduler::identify() {
   std::vector<Arrival> arrivals;
   for (auto& [ticket, entry] : entries_) {
     if (entry.state != State::arrived || is_unordered_lookup(entry)) continue;
     entry.state = State::held;
-    const Streams::Stream* const stream = session_.streams().find(entry.record.baton);
-    const bool is_evidence = stream != nullptr && (stream->transaction != 0 || !is_ordering_);
+    const Streams::Stream* const stream = session_.streams().find_for(entry.record);
+    const bool is_evidence =
+        stream != nullptr && (stream->transaction != 0 || entry.record.is_claim || !is_ordering_);
     arrivals.push_back({.request = &entry.record,
                         .connection = entry.connection,
                         .of_transaction = is_evidence ? stream->client : 0,
@@ -206,7 +219,8 @@ std::optional<Scheduler::Ticket> Scheduler::overdue(Duration real_now) const {
 Scheduler::Wait Scheduler::prepare(Duration real_now) {
   if (next_lookup() != entries_.end()) return Wait::none;
   identify();
-  if (!is_ordering_ || entries_.size() == count(State::delayed)) return Wait::none;
+  if (!is_ordering_ || entries_.size() == count(State::delayed) || next_claim() != entries_.end())
+    return Wait::none;
   if (pause_) {
     const auto next = entry_of(pause_->client, State::held);
     // No other client could take a lease while this one has the writer.
@@ -365,7 +379,9 @@ bool Scheduler::withholds(const Entry& entry) {
 
 void Scheduler::submit(Entries::iterator entry) {
   Entry& own = entry->second;
-  if (is_ordering_ && !own.record.is_lookup) {
+  if (is_ordering_ && own.record.is_claim) {
+    own.record.turn = turns_;
+  } else if (is_ordering_ && !own.record.is_lookup) {
     note_turn({.client = own.record.client});
     own.record.turn = turns_;
     strategy_.note_start(own.record);
@@ -408,6 +424,11 @@ bool Scheduler::release_one(Duration real_now) {
   if (wants_kill_ || entry == entries_.end() || entry->second.state != State::finished)
     return false;
   const RequestRecord& record = entry->second.record;
+  if (record.is_claim) {
+    names_.release(record.client, true);
+    reply_and_erase(entry);
+    return true;
+  }
   if (is_ordering_) strategy_.note_finish(record);
   if (!record.access.writes.empty()) has_changed_rows_[record.client] = record.changes_rows;
   if (record.fault && kills_application(record.fault->kind)) {
@@ -441,7 +462,10 @@ void Scheduler::act(Duration real_now, Duration paced) {
   if (const auto lookup = next_lookup(); lookup != entries_.end()) return serve_lookup(lookup);
   if (release_one(real_now)) return;
   const std::uint64_t replies = replies_;
-  if (waiting() > 0 && !lets_newest_run()) take_turn(choose(real_now));
+  if (const auto claim = next_claim(); claim != entries_.end())
+    submit(claim);
+  else if (waiting() > 0 && !lets_newest_run())
+    take_turn(choose(real_now));
   // The application must react to one response before it gets another.
   if (replies_ != replies) return;
   if (count(State::finished) == 0 && session_.has_open_requests())

@@ -136,6 +136,7 @@ class Scheduler {
   [[nodiscard]] bool is_unordered_lookup(const Entry& entry) const;
   Entries::iterator next_lookup();
   void serve_lookup(Entries::iterator entry);
+  Entries::iterator next_claim();
   Wait wait_for_sleepers();
   void begin_pause(const RequestRecord& record);
   void identify();
