@@ -41,7 +41,8 @@ std::string reply_of(std::string_view body, std::size_t step) {
   auto reply = reader.finish();
   if (!reply) return "bad";
   CHECK(reply->results.size() == (reply->code.empty() ? 1U : 0U));
-  std::string all = reply->code;
+  std::string all = reply->code + reply->ticket;
+  for (const auto& [position, stamp] : reply->stamps) all += std::to_string(position) + stamp;
   for (client::StatementResult& result : reply->results) {
     for (client::Row row; result.rows.next(row).value();) {
       CHECK(row.size() == result.columns.size());

@@ -1,9 +1,10 @@
 // Hrana request bodies: any bytes give a valid pipeline or an error in valid JSON. The arguments of
 // each statement are echoed as a row, and the response must be valid JSON too. The same bytes
-// also serve as the fields of a baton, whose stream is then lost.
+// also serve as the fields of a baton, whose stream is then lost, and as a ticket and a stamp.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <ranges>
 #include <string>
 #include <string_view>
@@ -22,10 +23,12 @@
 #include "base/check.h"
 #include "base/codec.h"
 #include "base/hash.h"
+#include "node/stream/ticket.h"
 #include "sql/util/sql_text.h"
 #include "wire/command.h"
 
 namespace hrana = lockstep::api::hrana;
+namespace node = lockstep::node;
 namespace sql = lockstep::sql;
 namespace wire = lockstep::wire;
 
@@ -37,12 +40,39 @@ struct ToCell {
   sql::Cell operator()(auto value) const { return value; }
 };
 
+std::string stamp_text(std::string_view command) {
+  const std::optional<wire::Stamp> stamp = wire::stamp_of(command);
+  return stamp ? node::encode_stamp(*stamp) : "";
+}
+
+// A text that is accepted may have leading zeros or capitals, so only its value must come back.
+void check_ticket_and_stamp(std::string_view text) {
+  const std::optional<node::Ticket> ticket = node::decode_ticket(text);
+  if (ticket) CHECK(node::decode_ticket(node::encode_ticket(*ticket)) == ticket);
+  const std::optional<wire::Stamp> stamp = node::decode_stamp(text);
+  if (!stamp) return;
+  const std::optional<wire::Stamp> again = node::decode_stamp(node::encode_stamp(*stamp));
+  CHECK(!ticket && again && again->now.unix_ms == stamp->now.unix_ms);
+  CHECK(again->seed.low == stamp->seed.low && again->seed.high == stamp->seed.high);
+}
+
+// The stamps that the client has sent, to be shown to it again.
+hrana::ShownStamps stamps_in(const hrana::Pipeline& pipeline) {
+  hrana::ShownStamps stamps;
+  for (const hrana::Operation& operation : pipeline.operations)
+    for (const hrana::Step& step : operation.steps)
+      if (const std::optional<wire::Stamp> stamp = wire::stamp_of(step.command))
+        stamps.emplace_back(stamps.size(), *stamp);
+  return stamps;
+}
+
 std::string echo(const hrana::Step& step, hrana::ResultFormat format) {
   CHECK(step.stored.id.has_value() == (step.stored.text != nullptr));
   const std::string bytes =
       step.stored.id ? hrana::with_sql(step.command, *step.stored.text) : step.command;
   const auto command = wire::decode_command(bytes);
   CHECK(command && command->statements.size() == 1);
+  CHECK(stamp_text(bytes) == stamp_text(step.command));
   std::vector<sql::Column> columns;
   sql::Rows rows;
   for (const wire::Parameter& parameter : command->statements.front().parameters) {
@@ -115,9 +145,12 @@ bool has_commit_word(const hrana::Pipeline& pipeline) {
   return false;
 }
 
-std::string response_to(std::string_view request, hrana::Endpoint endpoint) {
-  auto pipeline = hrana::parse_pipeline(request, endpoint);
+std::string response_to(std::string_view request, hrana::Endpoint endpoint, bool has_claims) {
+  auto pipeline = hrana::parse_pipeline(request, endpoint, has_claims);
   if (!pipeline) return hrana::error_response(pipeline.error()).body;
+  const hrana::ShownStamps stamps = stamps_in(*pipeline);
+  CHECK((has_claims && endpoint == hrana::Endpoint::pipeline) ||
+        (!pipeline->claim && stamps.empty()));
   // Only a statement that ends a transaction can commit inside one and not outside.
   CHECK(hrana::may_commit(*pipeline, false) || !hrana::may_commit(*pipeline, true) ||
         has_commit_word(*pipeline));
@@ -135,7 +168,9 @@ std::string response_to(std::string_view request, hrana::Endpoint endpoint) {
     else
       body.add(operation.kind, operation.steps.empty() ? "" : echo(operation.steps.front(), {}));
   }
-  return body.take(hrana::response_head(endpoint, sessions.issue({}, "")));
+  std::string head = hrana::response_head(endpoint, sessions.issue({}, ""));
+  hrana::append_claim_members(head, pipeline->claim, stamps);
+  return body.take(head);
 }
 
 }  // namespace
@@ -145,7 +180,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   for (const hrana::Endpoint endpoint :
        {hrana::Endpoint::pipeline, hrana::Endpoint::cursor, hrana::Endpoint::v1_execute,
         hrana::Endpoint::v1_batch, hrana::Endpoint::root})
-    check_lines(response_to(request, endpoint));
+    for (const bool has_claims : {false, true})
+      check_lines(response_to(request, endpoint, has_claims));
+  check_ticket_and_stamp(request);
   for (const char mark : {'a', 't'}) check_baton(mark, request);
   return 0;
 }
