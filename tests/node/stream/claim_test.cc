@@ -154,6 +154,18 @@ TEST_F(NoTicket, for_reads_from_a_snapshot) {
   expect_none_after("BEGIN", kTimeAndRandom);
 }
 
+TEST_F(NoTicket, after_the_leader_has_repeated_the_transaction_with_a_later_time) {
+  begin_cluster();
+  Connection connection = open_transaction(a_);
+  ASSERT_EQ(sql(connection, "UPDATE t SET v=strftime('%f','now')"), "ok");
+  world->pause(a_, seconds(1));
+  ASSERT_EQ(outcome(send(leader_, kSmall)), "ok");
+  world->run_for(seconds(1));
+  const Response response = pipeline(connection, {execute(kAdd)});
+  EXPECT_EQ(response.results, "4");
+  EXPECT_EQ(response.ticket, "");
+}
+
 TEST_F(Claims, a_stored_response_has_no_stamp) {
   begin_cluster();
   // With stored SQL, the stream outlives its transaction.

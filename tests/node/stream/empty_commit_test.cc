@@ -90,7 +90,10 @@ TEST_F(EmptyCommit, needs_cluster_version_4) {
 
 TEST_F(EmptyCommit, needs_a_request_that_holds_only_the_commit) {
   begin_cluster();
-  expect_stored_key(worker(a_), {execute("BEGIN IMMEDIATE"), execute("COMMIT")});
+  // Drivers send such a chain, which reaches the leader as one step.
+  expect_stored_key(worker(a_),
+                    {R"({"type":"batch","batch":{"steps":[{)" + stmt("BEGIN IMMEDIATE") +
+                     R"(},{"condition":{"type":"ok","step":0},)" + stmt("COMMIT") + "}]}}"});
   expect_stored_key(worker(a_), {execute("BEGIN IMMEDIATE"), execute(kPoll), execute("COMMIT")});
   Connection connection = worker(a_);
   begin_with(connection);
