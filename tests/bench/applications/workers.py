@@ -6,6 +6,7 @@ A program's argument is "postgres", or else the path that leads to the cluster. 
 import argparse
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -15,6 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
 # Debian's Python loads SQLite as a shared library, and has Django and psycopg2.
 PROGRAMS = {"PDO": ("php", "work.php"), "Active Record": ("ruby", "work.rb"),
             "Python's sqlite3": ("/usr/bin/python3", "work_sqlite3.py"),
@@ -71,10 +73,12 @@ def start_worker(servers: Servers, driver: str, placement: str) -> Iterator[Work
             command.append(nodes)
         else:
             path = Path(stack.enter_context(tempfile.TemporaryDirectory())) / "app.db"
+            # `lockstep run` would print a warning if it had to create the marker.
+            shutil.copy(ROOT / "clients/c/marker.db", path)
             command = [servers.lockstep, "run", "--file", f"{path}={nodes}", "--", *command, path]
         variables = {"PGHOST": "127.0.0.1", "PGPORT": str(servers.postgres), "PGUSER": "postgres",
                      "PGSSLMODE": "disable", "PGGSSENCMODE": "disable", "TZ": "UTC",
-                     "PYTHONPATH": str(HERE.parents[2] / "clients/python"),
+                     "PYTHONPATH": str(ROOT / "clients/python"),
                      "PYTHONDONTWRITEBYTECODE": "1"}
         yield Worker(stack.enter_context(subprocess.Popen(
             command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
