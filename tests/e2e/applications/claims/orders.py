@@ -52,6 +52,6 @@ def place_orders(worker: int) -> list[Any]:
 main = connect()
 main.executescript("CREATE TABLE orders (worker, token); CREATE TABLE jobs (job);"
                    "CREATE TABLE total AS SELECT 0 AS n")
-seen = sum(ThreadPoolExecutor(WORKERS).map(place_orders, range(WORKERS)), [])
+seen: list[Any] = sum(ThreadPoolExecutor(WORKERS).map(place_orders, range(WORKERS)), [])
 assert sorted(main.execute("SELECT * FROM orders")) == sorted(seen)
 assert main.execute("SELECT n FROM total").fetchall() == [(WORKERS * ORDERS,)]
