@@ -218,7 +218,8 @@ Failure failure_of_spent(const Sessions::Spent& spent) {
   if (spent.was_used)
     return failure(kBatonReused,
                    "the baton was already used by a request that may have taken effect; a "
-                   "transaction that this request left open was rolled back");
+                   "transaction that this request left open was rolled back",
+                   spent.reason);
   return failure(kStreamExpired,
                  "the stream has expired: " + spent.cause +
                      "; the request was not executed, and an open transaction was rolled back",

@@ -415,6 +415,17 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     streams_.find_key(std::move(*lookup_), std::nullopt, then(&PipelineRun::respond));
   }
 
+  // If this response is lost, the client sends the baton again. It must then still learn that an
+  // operator or a limit has ended its transaction, or it would repeat that.
+  void remember_reason(Reason reason) {
+    const bool is_intended =
+        reason == Reason::by_operator || reason == Reason::idle || reason == Reason::limit;
+    if (!is_intended || !baton_ || !baton_->owner || LOCKSTEP_BUG(reused_baton_forgets_reason))
+      return;
+    if (Sessions::Spent* const spent = context_.sessions->find_spent(*baton_, exchange_->user))
+      spent->reason = reason;
+  }
+
   void respond(node::RequestEnd end) {
     using Kind = node::StreamError::Kind;
     const bool is_repeated = end && end->has_value();
@@ -435,6 +446,7 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
                          transient_cause_.value_or("the leader has changed"));
     }
     budget_.release();
+    remember_reason(end ? reason_ : reason_of(note_error(end.error())));
     if (!end) return exchange_->responder.answer(error_response(note_error(end.error())));
     if (is_repeated)
       return exchange_->responder.answer(

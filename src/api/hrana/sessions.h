@@ -41,9 +41,10 @@ class Sessions {
     // A client was told so with status 400. libSQL's native client keeps its baton after that
     // status, so it is reported only once.
     bool is_reported = false;
-    bool is_ended = false;  // A request with this baton has tried to end its transaction.
-    // These two say why the stream was closed, if the baton was not used.
-    std::string cause = {};
+    bool is_ended = false;   // A request with this baton has tried to end its transaction.
+    std::string cause = {};  // Why the stream was closed, if the baton was not used.
+    // Why the stream was closed, or why the request that used the baton found its transaction
+    // ended.
     Reason reason = Reason::none;
   };
 

@@ -2,6 +2,8 @@
 // base/bugs.cc describes the columns.
 {"claim_displaces_live_stream", "a claim takes the writer from a stream whose node is running"},
 {"claim_revives_ended", "a claim continues a transaction that was cancelled or has timed out"},
+{"reused_baton_forgets_reason",
+ "after a lost response, a client is not told that its transaction was cancelled, and repeats it"},
 {"claim_freshness_ignores_term",
  "a claim overlooks the commits that a new leader has written at the indexes of lost entries"},
 {"claim_times_not_rechecked", "a claim keeps its old times although others commit while it waits"},
