@@ -10,7 +10,7 @@ std::span<const Feature> all_features() {
       raft_feature(),         loads_feature(),     admin_feature(),   keys_feature(),
       transactions_feature(), changes_feature(),   service_feature(), registers_feature(),
       sql_feature(),          client_feature(),    archive_feature(), backup_feature(),
-      undo_feature(),         lifecycle_feature(), storage_feature(),
+      undo_feature(),         lifecycle_feature(), storage_feature(), claims_feature(),
   };
   return kFeatures;
 }

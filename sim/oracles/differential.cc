@@ -149,6 +149,10 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
       continue;
     }
     if (write.is_of_stream) {
+      // A repeat or a claim uses a statement's seed again, but only one of the runs may commit.
+      for (const StreamStatement& each : write.statements)
+        if (wire::first_sql_of(each.command).contains("random"))
+          judge_seed(wire::decode_command(each.command).value(), entry.index);
       // A stream has counters of its own. Its client checks its results.
       if (unknown != Unknown::all) follow_stream(write, entry.index);
       unknown = std::max(unknown, Unknown::counters);

@@ -54,6 +54,7 @@ constexpr auto kHranaErrors = std::to_array<HranaErrorRow>({
     {"REQUEST_TOO_LARGE", 413, ErrorEffect::none},
     {"UNAUTHORIZED", 401, ErrorEffect::none},
     {"UNAUTHORIZED", 403, ErrorEffect::none},
+    {"CLAIM_REFUSED", 409, ErrorEffect::none},
     {"WRONG_CLUSTER", 409, ErrorEffect::none},
     {"LEADER_TOO_OLD", 501, ErrorEffect::none},
 });

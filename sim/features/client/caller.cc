@@ -25,7 +25,8 @@ std::optional<Duration> draw_silence(Rng& rng, Program program) {
 
 // No valid call gets these from a cluster of this release.
 bool is_unexpected_code(const std::string& code) {
-  if (code == "INVALID_REQUEST" || code == "IDEMPOTENCY_KEY_REUSED") return true;
+  if (code == "INVALID_REQUEST" || code == "IDEMPOTENCY_KEY_REUSED" || code == "CLAIM_REFUSED")
+    return true;
   return find_hrana_error(code) == nullptr && !code.starts_with("SQLITE_");
 }
 

@@ -10,13 +10,6 @@ namespace lockstep::sim::real_client {
 namespace {
 
 constexpr char kBalancerHost[] = "balancer";
-constexpr std::uint16_t kHttpPort = 4001;
-
-void end_flight(Flight& flight, Flight::End end) {
-  if (flight.end != Flight::End::none) return;
-  flight.end = end;
-  if (flight.thread != nullptr) flight.thread->wake();
-}
 
 }  // namespace
 
@@ -24,6 +17,7 @@ ClientNetwork::ClientNetwork(World& world, Rng rng, Duration node_timeout, Durat
                              TimePoint until)
     : world_(world),
       rng_(rng),
+      copies_(rng.derive("copies of claims")),
       node_timeout_(node_timeout),
       timeout_(timeout),
       until_(until),
@@ -63,12 +57,29 @@ bool ClientNetwork::is_silent(std::size_t machine) const {
 // Requests with a key get more of them, because their repeats are the hardest.
 ClientNetwork::Mishap ClientNetwork::draw_mishap(const api::Request& request) {
   using enum Mishap;
+  // The client sends a ROLLBACK several times, so that single mishaps would never lose it.
+  if (has_faults() && request.body.contains(R"({"sql":"ROLLBACK"})")) {
+    if (rng_.chance(mishaps_per_100_, 50)) loses_rollbacks_until_ = world_.now() + milliseconds(20);
+    if (world_.now() < loses_rollbacks_until_) return lost_request;
+  }
   const bool has_key =
       std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
   if (!has_faults() || !rng_.chance(mishaps_per_100_, has_key ? 50 : 100)) return none;
   // A key can expire while its commit is in doubt only during an outage.
   if (rng_.chance(1, has_key && world_.swarm().expires_keys ? 2 : 12)) return outage;
   return one_of(rng_, {lost_request, late_request, late_request, lost_response, lost_response});
+}
+
+// The copy may reach any node, before the original or long after it. Its response is dropped.
+void ClientNetwork::copy_claim(api::Request request) {
+  const Duration delay_max = milliseconds(one_of(copies_, {1, 100, 3'000}));
+  const std::size_t machine = copies_.below(world_.size());
+  world_.queue().after(draw_between(copies_, {}, delay_max),
+                       [this, machine, request = std::move(request)]() mutable {
+                         if (has_faults())
+                           world_.clients().send(machine, std::move(request), proxy_timeout_,
+                                                 [](const Exchange&) {});
+                       });
 }
 
 void ClientNetwork::begin_outage(std::size_t machine) {
@@ -83,6 +94,8 @@ void ClientNetwork::begin_outage(std::size_t machine) {
 
 std::shared_ptr<Flight> ClientNetwork::send(std::size_t machine, api::Request request) {
   auto flight = std::make_shared<Flight>(ClientThread::current());
+  if (request.body.starts_with(R"({"claim":)") && mishaps_per_100_ > 0 && copies_.chance(1, 4))
+    copy_claim(request);
   request.demand = flight->demand;
   if (is_cut(machine)) {
     reset_after(std::min(cut_until_[machine] - world_.now(), proxy_timeout_), flight);
@@ -116,8 +129,8 @@ void ClientNetwork::forward(std::size_t machine, api::Request request,
       return reset_after(std::min(cut_until_[machine] - world_.now(), proxy_timeout_), flight);
     if (exchange.fate != Fate::answered) return break_connection(*flight);
     flight->response = std::move(exchange.response);
-    if (!loses_response) return end_flight(*flight, Flight::End::response);
-    if (rng_.chance(1, 3)) return end_flight(*flight, Flight::End::half_response);
+    if (!loses_response) return flight->finish(Flight::End::response);
+    if (rng_.chance(1, 3)) return flight->finish(Flight::End::half_response);
     break_connection(*flight);
   };
   world_.clients().send(machine, std::move(request), proxy_timeout_, std::move(done));
@@ -130,11 +143,11 @@ void ClientNetwork::reset_after(Duration delay, const std::shared_ptr<Flight>& f
 // A proxy reports a broken connection with a page of its own.
 void ClientNetwork::break_connection(Flight& flight) {
   if (flight.end != Flight::End::none) return;
-  if (!rng_.chance(1, 5)) return end_flight(flight, Flight::End::reset);
+  if (!rng_.chance(1, 5)) return flight.finish(Flight::End::reset);
   flight.response = {.status = one_of(rng_, {502U, 503U, 504U}),
                      .headers = {},
                      .body = "<h1>The proxy has no response</h1>"};
-  end_flight(flight, Flight::End::response);
+  flight.finish(Flight::End::response);
 }
 
 }  // namespace lockstep::sim::real_client

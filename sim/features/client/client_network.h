@@ -1,6 +1,7 @@
 // ClientNetwork lies between one application process and the nodes. It carries requests through
 // ClientLink, and adds the faults that only a connection can have: resets, a proxy that loses
-// responses or delivers requests late, and outages that may outlast the client's timeout.
+// responses, delivers requests late or claims twice, and outages that may outlast the client's
+// timeout.
 #pragma once
 
 #include <cstddef>
@@ -11,23 +12,12 @@
 
 #include "base/host_port.h"
 #include "base/rng.h"
-#include "sim/features/client/client_thread.h"
+#include "sim/features/client/network.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim::real_client {
 
-// A request that waits for its response.
-struct Flight {
-  enum class End : std::uint8_t { none, response, half_response, reset };
-
-  ClientThread* thread = nullptr;  // It is woken at the end, unless this is null.
-  std::shared_ptr<sql::Demand> demand = std::make_shared<sql::Demand>();
-  bool sees_close = true;  // The node notices when the client closes the connection.
-  End end = End::none;
-  api::Response response = {};
-};
-
-class ClientNetwork {
+class ClientNetwork final : public Network {
  public:
   // The two durations are the client's. Its own faults end at `until`, or when the world heals.
   ClientNetwork(World& world, Rng rng, Duration node_timeout, Duration timeout, TimePoint until);
@@ -36,11 +26,9 @@ class ClientNetwork {
 
   // Returns those of all nodes, of one node, or of a load balancer.
   std::vector<HostPort> draw_addresses();
-  // Returns the machine that a new connection to one of these addresses leads to.
-  std::size_t route(const HostPort& address);
-  // Not even a reset arrives from the machine.
-  [[nodiscard]] bool is_silent(std::size_t machine) const;
-  std::shared_ptr<Flight> send(std::size_t machine, api::Request request);
+  std::size_t route(const HostPort& address) override;
+  [[nodiscard]] bool is_silent(std::size_t machine) const override;
+  std::shared_ptr<Flight> send(std::size_t machine, api::Request request) override;
 
  private:
   enum class Mishap : std::uint8_t { none, lost_request, late_request, lost_response, outage };
@@ -48,6 +36,7 @@ class ClientNetwork {
   [[nodiscard]] bool has_faults() const { return !is_healed_ && world_.now() < until_; }
   [[nodiscard]] bool is_cut(std::size_t machine) const;
   Mishap draw_mishap(const api::Request& request);
+  void copy_claim(api::Request request);
   void begin_outage(std::size_t machine);
   void forward(std::size_t machine, api::Request request, const std::shared_ptr<Flight>& flight,
                bool loses_response);
@@ -56,6 +45,7 @@ class ClientNetwork {
 
   World& world_;
   Rng rng_;
+  Rng copies_;
   const Duration node_timeout_;
   const Duration timeout_;
   const TimePoint until_;
@@ -63,6 +53,7 @@ class ClientNetwork {
   const Duration proxy_timeout_;  // A request without a response is reset after this time.
   const bool are_crashes_silent_;
   bool is_healed_ = false;
+  TimePoint loses_rollbacks_until_ = {};
   std::vector<TimePoint> cut_until_;  // By machine.
 };
 

@@ -4,6 +4,7 @@
 #include <deque>
 #include <utility>
 
+#include "sim/features/client/client_network.h"
 #include "sim/features/client/program_runner.h"
 #include "sim/features/sql/generated_programs.h"
 #include "sim/features/sql/replay.h"

@@ -104,6 +104,13 @@ void ProgramRunner::change_object() {
   queries_.push_back({.sql = "SELECT * FROM gen_temp"});
   if (connection_.has_object()) return connection_.drop_object();
   connection_.set({sql_.temporary_objects().front()});
+  if (!connection_.has_object() || !rng_.chance(1, 3)) return;
+  // Keep-alives alone meet what happens to the stream meanwhile.
+  for (int i = 0; i < 2; ++i) {
+    thread_.sleep(draw_between(rng_, {}, seconds(2)));
+    caller_.stream().keep_alive();
+  }
+  connection_.run({queries_.back()});
 }
 
 void ProgramRunner::run_transaction() {

@@ -10,7 +10,7 @@
 
 #include "client/platform.h"
 #include "sim/features/client/call_watch.h"
-#include "sim/features/client/client_network.h"
+#include "sim/features/client/network.h"
 
 namespace lockstep::sim::real_client {
 
@@ -19,7 +19,7 @@ inline constexpr int kThreadStop = 0;
 
 class SimulatedPlatform final : public client::Platform {
  public:
-  SimulatedPlatform(World& world, ClientNetwork& network, Rng rng)
+  SimulatedPlatform(World& world, Network& network, Rng rng)
       : world_(world), network_(network), rng_(rng) {}
 
   // Each thread that uses the platform needs a watch, which is told about its attempts.
@@ -44,7 +44,7 @@ class SimulatedPlatform final : public client::Platform {
   CallWatch& watch();
 
   World& world_;
-  ClientNetwork& network_;
+  Network& network_;
   Rng rng_;
   bool is_locked_ = false;
   std::vector<std::pair<const ClientThread*, CallWatch*>> watches_;

@@ -63,6 +63,18 @@ bool has_lost_response(const Unit& unit) {
   return unit.counters && unit.claim == Unit::Claim::committed && !unit.steps.back().seen;
 }
 
+// The real client has reported the success of a transaction's COMMIT, for which it may have asked
+// that no entry be written.
+bool may_have_committed_empty(const Unit& unit) {
+  const auto uses_writer = [](const UnitStep& step) {
+    const hrana::Role role = step.statement.role;
+    return role == hrana::Role::write || role == hrana::Role::begin_immediate;
+  };
+  return unit.counters && unit.acknowledged != TimePoint{} &&
+         unit.steps.back().statement.role == hrana::Role::commit && unit.steps.back().seen &&
+         std::ranges::any_of(unit.steps, uses_writer);
+}
+
 bool is_query_only(const Unit& unit) {
   return std::ranges::any_of(
       unit.setup, [](const hrana::Statement& each) { return each.sql == "PRAGMA query_only=1"; });
@@ -95,6 +107,8 @@ class UnitOracle {
       if (logged_.contains(unit.number) || world_.violations().any()) continue;
       if (is_whole && has_lost_response(unit))
         judge_stored_error(unit);
+      else if (is_whole && may_have_committed_empty(unit))
+        judge_empty_commit(unit);
       else if (is_whole)
         expect(kClaimRule, unit, unit.claim != Unit::Claim::committed,
                "it was acknowledged, but no committed entry holds it");
@@ -263,15 +277,17 @@ class UnitOracle {
              at_index(fmt::format("it committed, but its raft_index is {}", unit.reported.value)));
   }
 
-  std::string contents_at(std::size_t state) {
+  std::string contents_of(const std::string& file) {
     hrana::PlainSession session(false);
-    session.load(states_.files[state], states_.staging);
+    session.load(file, states_.staging);
     std::string text;
     for (const hrana::Statement& query : contents_) text += session.run(query).text();
     return text;
   }
 
-  bool has_changed(std::size_t state) { return contents_at(state) != contents_at(state - 1); }
+  bool has_changed(std::size_t state) {
+    return contents_of(states_.files[state]) != contents_of(states_.files[state - 1]);
+  }
 
   void commit(const Unit& unit, std::string file) {
     expect("commit not applied exactly once", unit,
@@ -337,6 +353,18 @@ class UnitOracle {
       const bool fails = run_steps(file, states_.staging, unit, unit.steps.size(), {}).has_failed;
       return fails ? "" : "it succeeds, and was reported as committed, but no entry holds it";
     });
+  }
+
+  // All its results must be those of one committed state, which it must leave as it is.
+  void judge_empty_commit(const Unit& unit) {
+    const auto compare = [&](const std::string& file) -> std::string {
+      const StreamRun run = run_on_writer(file, state_at(unit.newest), unit, unit.steps.size(), {});
+      if (!run.difference.empty()) return run.difference;
+      const bool changes = run.file != file && contents_of(run.file) != contents_of(file);
+      return changes ? "it changes rows, and was acknowledged, but no committed entry holds it"
+                     : "";
+    };
+    find_state("empty commit not linearizable", unit, state_at(unit.oldest), unit.newest, compare);
   }
 
   // A transaction on the writer can see commits that are then lost. Only the reads before that, and

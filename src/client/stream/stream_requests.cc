@@ -168,6 +168,10 @@ void Stream::end_on_server(bool closes) {
     reply = call.attempt_briefly(request);
     if (reply.has_run || !reply.is_unsettled() || call.met_silence) break;
   }
+  if (!reply.has_run && reply.is_unsettled() && LOCKSTEP_BUG(client_keeps_baton_of_lost_rollback)) {
+    is_open_ = false;
+    return;
+  }
   // The ROLLBACK of a lost stream succeeds, but its new baton has no TEMP objects.
   if (!reply.baton || reply.in_transaction || reply.is_transient() ||
       (has_objects_ && reply.has_new_stream))
@@ -183,7 +187,8 @@ void Stream::keep_alive() {
   Call call(cluster_, {}, cluster_id_);
   call.node = owner_;
   const Reply reply = call.attempt_briefly(Pipeline(baton_, {}));
-  has_failed_keep_alive_ = !reply.baton || reply.has_new_stream || reply.in_transaction != is_open_;
+  const bool is_lost = reply.has_new_stream && !LOCKSTEP_BUG(keep_alive_hides_lost_objects);
+  has_failed_keep_alive_ = !reply.baton || is_lost || reply.in_transaction != is_open_;
   if (reply.is_intended()) record_.reset();
   if (has_failed_keep_alive_) return;
   baton_ = reply.baton;

@@ -110,11 +110,15 @@ bool StepServer::accept_claim(Guest& guest) {
   claim.keeps_times = (consensus_.core().term_at(claim.ticket.index) == claim.ticket.term &&
                        is_fresh(consensus_, claim.ticket)) ||
                       LOCKSTEP_BUG(claim_times_not_rechecked);
+  if (!claim.keeps_times) LOCKSTEP_DEFENCE(claim_loses_old_times);
   ++claims_.at(std::to_underlying(ClaimResult::accepted));
   return true;
 }
 
 void StepServer::refuse_claim(Guest& guest, ClaimResult result) {
+  if (result == ClaimResult::stale) LOCKSTEP_DEFENCE(stale_claim_refused);
+  if (result == ClaimResult::owner_alive) LOCKSTEP_DEFENCE(claim_on_live_stream_refused);
+  if (result == ClaimResult::not_open) LOCKSTEP_DEFENCE(claim_on_ended_stream_refused);
   ++claims_.at(std::to_underlying(result));
   abort(guest, {StreamError::Kind::claim_refused, refusal_text(result)});
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "node/read/reader.h"
 #include "node/stream/step_server_guest.h"
 #include "sql/stream/transaction_control.h"
@@ -36,8 +37,10 @@ void StepServer::confirm_empty_commit(Guest& guest, raft::Position end) {
   guest.running->is_confirming = true;
   auto conclude = [this, &guest, end](bool is_confirmed) {
     env_.turns.post(life_.guard([this, &guest, end, is_confirmed] {
-      if ((!is_confirmed || term_ != end.term) && !LOCKSTEP_BUG(empty_commit_ignores_term))
+      if ((!is_confirmed || term_ != end.term) && !LOCKSTEP_BUG(empty_commit_ignores_term)) {
+        LOCKSTEP_DEFENCE(empty_commit_withheld);
         return reply(guest, step_to_retry("the leader has changed"));
+      }
       ++empty_commits_;
       guest.running->reply->is_confirmed = true;
       finish(guest);

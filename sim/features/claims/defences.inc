@@ -1,0 +1,11 @@
+// The defensive branches of claims and empty commits. See DefenceRow in tables.h.
+{"stale_claim_refused",
+ "a claim arrives after a commit that its transaction has not seen"},
+{"claim_on_live_stream_refused",
+ "a claim would take the writer from a stream whose node is running"},
+{"claim_on_ended_stream_refused",
+ "a claim would continue a transaction that has ended, or that another claim has continued"},
+{"claim_loses_old_times",
+ "a claim gets the writer after a commit, or its ticket's entry is lost, so its times are outdated"},
+{"empty_commit_withheld",
+ "a leader cannot confirm what a transaction without changes has read, so its COMMIT goes again"},

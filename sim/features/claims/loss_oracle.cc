@@ -1,0 +1,90 @@
+// The promise that a transaction outlives its node. Each exception here is one of the manual's.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+
+#include "sim/features/claims/round.h"
+
+namespace lockstep::sim::claims {
+namespace {
+
+// A response that was sent before a kill arrives within this time.
+constexpr Duration kResponseInFlight = milliseconds(2);
+// A client needs this long from the end of its pause until a node has listed its claim.
+constexpr Duration kClaimInFlight = milliseconds(20);
+// The leader waits for a silent follower for 750 ms, whose last report may be 200 ms old.
+constexpr Duration kFollowerAwaited = milliseconds(550);
+
+bool has_paused_too_long(const Transaction& transaction, const Round& round) {
+  const Round::Kill& kill = *round.kill;
+  const TimePoint deadline =
+      std::min(kill.restart, kill.term ? round.election : kill.time + kFollowerAwaited);
+  return std::ranges::any_of(transaction.pauses, [&](const Transaction::Pause& pause) {
+    return pause.from <= kill.time + kResponseInFlight && pause.to + kClaimInFlight >= deadline;
+  });
+}
+
+// A commit was under way when the transaction took the writer, and did not outlast its leader.
+bool has_seen_lost_commit(const Transaction& transaction, const Round::Kill& kill,
+                          const Ledger& ledger, const Commits& commits) {
+  if (!kill.term || transaction.locked > kill.time + milliseconds(10)) return false;
+  return std::ranges::any_of(ledger, [&](const Transaction& other) {
+    const auto commit = commits.find(other.number);
+    return other.commit_called.time < transaction.locked && other.ended.time > kill.time &&
+           other.began.time > kill.time - seconds(10) && !other.only_polls() &&
+           (commit == commits.end() || commit->second.term != *kill.term);
+  });
+}
+
+std::optional<Sign> exception_for(const Transaction& transaction, const Round& round,
+                                  const Ledger& ledger, const Commits& commits) {
+  if (transaction.end == Transaction::End::unknown) return std::nullopt;
+  const bool has_lost_node = round.kill && round.kill->node == transaction.node;
+  const bool has_lost_stream = has_lost_node || transaction.has_lost_response;
+  if (has_lost_stream && transaction.form == Transaction::Form::exclusive)
+    return Sign::lost_unrepeatable;
+  // Every repeat of such a transaction has the same results.
+  if (std::ranges::all_of(transaction.operations, &Operation::is_blind)) return std::nullopt;
+  if (round.kill && has_seen_lost_commit(transaction, *round.kill, ledger, commits))
+    return Sign::lost_with_commit;
+  if (has_lost_node && has_paused_too_long(transaction, round)) return Sign::lost_after_pause;
+  // Its COMMIT has released the writer, and has left no key from which to learn that.
+  const TimePoint called = transaction.commit_called.time;
+  if (transaction.only_polls() && called != kNever &&
+      (transaction.has_lost_response || (round.kill && called <= round.kill->time)))
+    return Sign::lost_empty_commit;
+  if (transaction.has_lost_response && called == kNever) return Sign::lost_with_response;
+  return std::nullopt;
+}
+
+// A transaction that has read without the writer can conflict at its first write, with no fault.
+bool is_under_promise(const Transaction& transaction) {
+  using enum Transaction::Form;
+  if (transaction.form == single_write) return false;
+  const bool reads_first = (transaction.form == deferred || transaction.form == savepoint) &&
+                           transaction.operations.front().kind == Operation::Kind::poll;
+  return !reads_first || transaction.locked != kNever;
+}
+
+}  // namespace
+
+void judge_losses(World& world, const Round& round, const Ledger& ledger) {
+  const Commits commits = commits_in_log(world);
+  for (const Transaction& each : ledger | std::views::drop(round.first_transaction)) {
+    if (!is_under_promise(each)) continue;
+    world.violations().judged("transaction lost needlessly");
+    if (each.end == Transaction::End::committed) continue;
+    if (const std::optional<Sign> exception = exception_for(each, round, ledger, commits)) {
+      world.trace().count(*exception);
+      continue;
+    }
+    world.violations().report(
+        each.ended.time, "transaction lost needlessly",
+        fmt::format("after {} at {} s, transaction {} on {} has failed with {}\nIts statements: {}",
+                    round.scene.name, seconds_text(round.kill ? round.kill->time : round.cue),
+                    each.number, world.machine(each.node).name(), each.error, each.text()));
+  }
+}
+
+}  // namespace lockstep::sim::claims

@@ -1,0 +1,207 @@
+#include "sim/features/claims/stage.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "sim/clients/answer.h"
+#include "sim/clients/requests.h"
+#include "sim/machine/util/draws.h"
+
+namespace lockstep::sim::claims {
+namespace {
+
+constexpr std::size_t kActors = 3;
+constexpr int kRivalTransactionsMax = 6;
+constexpr Duration kStageRequestTimeout = seconds(10);
+// A cancellation, or the leader's next look at its limits, takes less than this.
+constexpr Duration kEndingTime = milliseconds(60);
+constexpr int kPreludeWrites = 5;
+constexpr Duration kPreludeInterval = milliseconds(6);
+
+}  // namespace
+
+Stage::Stage(World& world) : world_(world), rng_(world.rng().derive("stage of claims")) {
+  for (std::size_t i = 0; i < kActors; ++i) actors_.emplace_back(world, rng_.derive("actor", i));
+  world.on_new_leader.listen([this](std::size_t /*machine*/) {
+    if (!rounds_.empty()) round().election = std::min(round().election, world_.now());
+  });
+}
+
+const Round& Stage::begin(Scene scene) {
+  if (world_.trace().enabled())
+    world_.trace().emit(EventKind::client, "scene", Trace::kCluster, {{"text", scene.name}});
+  rounds_.push_back({.scene = std::move(scene), .first_transaction = ledger_.size()});
+  first_leader_ = world_.leader().value();
+  if (round().scene.prelude != Scene::Prelude::none) play_prelude();
+  if (!round().scene.rivals_await_cue) start_rivals();
+  actors_.front().start(draw_addresses(), [this] { run_lead(); });
+  return round();
+}
+
+bool Stage::is_over() {
+  return std::ranges::all_of(actors_, [](Actor& each) { return each.thread().is_idle(); }) &&
+         world_.now() > round().quiet;
+}
+
+Transaction& Stage::add(Transaction transaction, std::size_t cell) {
+  transaction.number = ledger_.size();
+  transaction.cell = cell;
+  return ledger_.emplace_back(std::move(transaction));
+}
+
+void Stage::later(Duration delay, std::function<void()> event) {
+  round().quiet = std::max(round().quiet, world_.now() + delay);
+  world_.queue().after(delay, std::move(event));
+}
+
+// A client prefers the leader if it has that node's address.
+std::vector<HostPort> Stage::draw_addresses() {
+  const std::size_t first = rng_.below(world_.size());
+  std::vector<HostPort> addresses;
+  for (std::size_t i = 0; i < world_.size(); ++i)
+    if (const std::size_t node = (first + i) % world_.size();
+        node != first_leader_ || !round().scene.uses_follower)
+      addresses.push_back({world_.machine(node).name(), real_client::kHttpPort});
+  return addresses;
+}
+
+void Stage::run_lead() {
+  Actor& lead = actors_.front();
+  const Scene& scene = round().scene;
+  lead.thread().sleep(scene.prelude == Scene::Prelude::none
+                          ? draw_between(rng_, {}, milliseconds(30))
+                          : kPreludeWrites * kPreludeInterval);
+  for (std::size_t i = 0; i < scene.program.size(); ++i) {
+    Transaction& transaction = add(scene.program[i], 0);
+    lead.run(round(), transaction, [&](std::size_t call) {
+      lead.thread().sleep(draw_between(rng_, {}, milliseconds(2)));
+      if (i != scene.cued_transaction) return;
+      if (call == scene.cued_call) give_cue(transaction);
+      if (call + 1 != scene.cued_call || !scene.is_suspended_first) return;
+      send_write(first_leader_);
+      lead.thread().sleep(world_.swarm().node.streams.idle_timeout + 2 * kEndingTime);
+    });
+  }
+}
+
+void Stage::run_rival(std::size_t number) {
+  Actor& rival = actors_[number];
+  const Duration pause_max = round().scene.rival_pause_max;
+  for (int i = 0; i < kRivalTransactionsMax; ++i) {
+    rival.run(round(), add(draw_ledger_transaction(rng_), number), [&](std::size_t call) {
+      rival.thread().sleep(draw_between(rng_, {}, call == 0 ? milliseconds(20) : pause_max));
+    });
+    if (actors_.front().thread().is_idle()) return;
+  }
+}
+
+void Stage::give_cue(Transaction& transaction) {
+  Actor& lead = actors_.front();
+  const Scene& scene = round().scene;
+  if (scene.ending != Scene::Ending::none && transaction.locked != kNever)
+    end_on_server(transaction);
+  round().cue = world_.now();
+  for (const Strike& strike : scene.strikes)
+    later(strike.delay, [this, strike, node = transaction.node] { inject(strike, node); });
+  for (const Duration delay : scene.writes)
+    later(delay, [this] {
+      send_write(rng_.chance(3, 4) ? world_.leader().value_or(0) : rng_.below(world_.size()));
+    });
+  if (scene.rivals_await_cue) later({}, [this] { start_rivals(); });
+  lead.thread().sleep(scene.pause);
+  lead.network().arm(scene.mishap);
+  if (scene.is_interrupted)
+    lead.thread().interrupt_after(draw_between(rng_, {}, seconds(1)),
+                                  real_client::ClientThread::Interruption::stop);
+}
+
+void Stage::end_on_server(Transaction& transaction) {
+  real_client::ClientThread& thread = actors_.front().thread();
+  if (round().scene.ending == Scene::Ending::cancellation) {
+    cancel(transaction);
+    return thread.sleep(kEndingTime);
+  }
+  thread.sleep(world_.swarm().node.streams.total_timeout + kEndingTime);
+  if (const auto term = leading_term(world_)) transaction.ending = {world_.now(), *term};
+  thread.sleep(milliseconds(1));
+}
+
+// The operator finds the transaction by the text of its last statement.
+void Stage::cancel(Transaction& transaction) {
+  auto cancelled = [this, &transaction](const Exchange& exchange) {
+    const std::optional<Term> term = leading_term(world_);
+    if (term && exchange.fate == Fate::answered && exchange.response.status == 200)
+      transaction.ending = {world_.now(), *term};
+  };
+  auto listed = [this, &transaction, cancelled](const Exchange& exchange) {
+    if (exchange.fate != Fate::answered || exchange.response.status != 200) return;
+    const JsonCheck list(exchange.response.body);
+    if (!list.at("/statements/0/sql")
+             .contains(fmt::format("{}{} ", kLedgerTag, transaction.number)))
+      return;
+    world_.clients().send(first_leader_,
+                          http_request("DELETE", "/statements/" + list.at("/statements/0/id")),
+                          kStageRequestTimeout, cancelled);
+  };
+  world_.clients().send(first_leader_, http_request("GET", "/statements"), kStageRequestTimeout,
+                        listed);
+}
+
+void Stage::play_prelude() {
+  round().has_node_fault = true;
+  if (round().scene.prelude == Scene::Prelude::isolated_leader) {
+    cut_off(first_leader_, draw_between(rng_, milliseconds(100), seconds(3)));
+  } else {
+    const Duration length = draw_between(rng_, milliseconds(60), milliseconds(140));
+    for (std::size_t i = 0; i < world_.size(); ++i)
+      if (i != first_leader_) world_.machine(i).stall(env::LaneKind::log, length);
+  }
+  for (int i = 0; i < kPreludeWrites; ++i)
+    later(i * kPreludeInterval, [this] { send_write(first_leader_); });
+}
+
+void Stage::start_rivals() {
+  for (std::size_t i = 1; i <= round().scene.rivals; ++i)
+    actors_.at(i).start(draw_addresses(), [this, i] { run_rival(i); });
+}
+
+void Stage::inject(const Strike& strike, std::size_t own_node) {
+  using enum Strike::Kind;
+  const std::size_t node = strike.target == Strike::Target::own_node ? own_node
+                           : strike.target == Strike::Target::leader
+                               ? world_.leader().value_or(first_leader_)
+                               : rng_.below(world_.size());
+  round().has_node_fault = true;
+  round().quiet = std::max(round().quiet, world_.now() + strike.length);
+  if (strike.kind == kill && !round().kill)
+    round().kill = {node, world_.now(), world_.now() + strike.length,
+                    node == world_.leader() ? leading_term(world_) : std::nullopt};
+  if (strike.kind == kill || strike.kind == power_loss)
+    return world_.crash(node, {.power = strike.kind == power_loss}, strike.length);
+  if (strike.kind != isolate) world_.pause(node, strike.length);
+  // A node that resumes must not learn at once what it has missed.
+  if (strike.kind != freeze) cut_off(node, strike.length + milliseconds(100));
+}
+
+void Stage::cut_off(std::size_t node, Duration length) {
+  world_.network().split(std::uint64_t{1} << node);
+  later(length, [this] { world_.network().heal(true); });
+}
+
+void Stage::send_write(std::size_t node) {
+  Transaction& write = add({.form = Transaction::Form::single_write, .operations = {{}}}, 0);
+  write.began = write.commit_called = instant_of(world_);
+  auto done = [this, &write](const Exchange& exchange) {
+    const Answer answer = read_answer(exchange);
+    if (answer.outcome != check::Outcome::ok) return;
+    write.ended = instant_of(world_);
+    write.end = Transaction::End::committed;
+  };
+  world_.clients().send(node, http_request("POST", "/db/execute", "[\"" + write.text() + "\"]"),
+                        kStageRequestTimeout, done);
+}
+
+}  // namespace lockstep::sim::claims

@@ -1,0 +1,125 @@
+#include "sim/features/claims/staged_network.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/check.h"
+#include "sim/machine/util/draws.h"
+
+namespace lockstep::sim::claims {
+namespace {
+
+using real_client::Flight;
+
+constexpr Duration kStagedRequestTimeout = seconds(60);
+// The client claims early when a response is this late.
+constexpr Duration kSlowResponse = milliseconds(400);
+
+// Returns "" if the JSON text has no such member.
+std::string text_member(std::string_view body, const std::string& name) {
+  const std::string start = '"' + name + R"(":")";
+  const std::size_t at = body.find(start);
+  if (at == std::string_view::npos) return "";
+  body.remove_prefix(at + start.size());
+  return std::string(body.substr(0, body.find('"')));
+}
+
+}  // namespace
+
+void StagedNetwork::follow(Round& round, Transaction& transaction) {
+  round_ = &round;
+  transaction_ = &transaction;
+  armed_ = Mishap::none;
+  has_sent_commit_ = has_sent_second_commit_ = false;
+}
+
+std::size_t StagedNetwork::route(const HostPort& address) {
+  std::size_t machine = 0;
+  while (world_.machine(machine).name() != address.host) CHECK(++machine < world_.size());
+  return machine;
+}
+
+bool StagedNetwork::is_silent(std::size_t machine) const {
+  return !world_.machine(machine).alive() &&
+         std::ranges::count(round_->scene.strikes, Strike::Kind::power_loss, &Strike::kind) > 0;
+}
+
+Mishap StagedNetwork::choose_mishap(const api::Request& request) {
+  const Scene& scene = round_->scene;
+  const bool commits =
+      std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
+  const bool is_claimed = std::ranges::count(round_->claims, transaction_->number,
+                                             &Round::AcceptedClaim::transaction) > 0;
+  if (commits && std::exchange(has_sent_commit_, true) && is_claimed &&
+      !std::exchange(has_sent_second_commit_, true)) {
+    world_.trace().count(Sign::second_commit);
+    return scene.second_commit;
+  }
+  if (armed_ != Mishap::none) return std::exchange(armed_, Mishap::none);
+  const bool is_hit = world_.now() >= round_->cue && rng_.chance(scene.mishaps_per_100, 100);
+  return is_hit ? draw_any_mishap(rng_) : Mishap::none;
+}
+
+std::shared_ptr<Flight> StagedNetwork::send(std::size_t machine, api::Request request) {
+  const Scene& scene = round_->scene;
+  auto flight = std::make_shared<Flight>(real_client::ClientThread::current());
+  const bool is_claim = !text_member(request.body, "claim").empty();
+  const bool has_statement = request.body.contains(kLedgerTag);
+  if (has_statement && transaction_->locked == kNever) transaction_->node = machine;
+  if (is_claim && scene.copies_claims)
+    deliver({rng_.below(world_.size()), request,
+             draw_between(rng_, {}, milliseconds(one_of(rng_, {1, 100, 2'000})))});
+  const Mishap mishap = has_statement ? choose_mishap(request) : Mishap::none;
+  Duration delay = is_claim ? scene.claim_delay : Duration::zero();
+  // A proxy does not pass every close on.
+  flight->sees_close = rng_.chance(1, 2);
+  request.demand = flight->demand;
+  if (mishap == Mishap::lost_request || mishap == Mishap::late_request) {
+    world_.queue().after(microseconds(rng_.below(3'000)),
+                         [flight] { flight->finish(Flight::End::reset); });
+    if (mishap == Mishap::lost_request) return flight;
+    delay += draw_between(rng_, {}, milliseconds(one_of(rng_, {10, 300, 300})));
+  }
+  transaction_->has_lost_response |=
+      mishap == Mishap::late_request || mishap == Mishap::lost_response;
+  deliver({machine, std::move(request), delay, mishap == Mishap::late_request ? nullptr : flight,
+           mishap});
+  return flight;
+}
+
+void StagedNetwork::deliver(Delivery delivery) {
+  const TimePoint sent = world_.now() + delivery.delay;
+  round_->quiet = std::max(round_->quiet, sent);
+  auto done = [this, flight = delivery.flight, mishap = delivery.mishap](Exchange exchange) {
+    if (flight == nullptr) return;
+    if (exchange.fate != Fate::answered || mishap == Mishap::lost_response)
+      return flight->finish(Flight::End::reset);
+    flight->response = std::move(exchange.response);
+    world_.queue().after(mishap == Mishap::slow_response ? kSlowResponse : Duration::zero(),
+                         [flight] { flight->finish(Flight::End::response); });
+  };
+  ClientLink::Witness witness = witness_for(delivery, sent);
+  world_.queue().at(sent, [this, machine = delivery.machine, request = std::move(delivery.request),
+                           done, witness = std::move(witness)]() mutable {
+    world_.clients().send(machine, std::move(request), kStagedRequestTimeout, done,
+                          std::move(witness));
+  });
+}
+
+// Only a transaction that holds the writer gets a ticket, so one shows that a claim was accepted.
+ClientLink::Witness StagedNetwork::witness_for(const Delivery& delivery, TimePoint sent) {
+  return [&world = world_, &round = *round_, number = transaction_->number, sent,
+          claimed = text_member(delivery.request.body, "claim"),
+          is_copy = delivery.flight == nullptr](const api::Response& response) {
+    const std::string ticket = text_member(response.body, "ticket");
+    if (ticket.empty()) return;
+    round.tickets.try_emplace(ticket, world.now());
+    if (claimed.empty()) return;
+    world.trace().count(is_copy ? Sign::claim_copy_accepted : Sign::claim_accepted);
+    round.claims.push_back({number, round.tickets.at(claimed), sent, leading_term(world)});
+  };
+}
+
+}  // namespace lockstep::sim::claims
