@@ -8,6 +8,7 @@
 #include "base/bugs.h"
 #include "base/instruments.h"
 #include "node/stream/step_server_guest.h"
+#include "sql/stream/transaction_control.h"
 #include "sql/util/sql_text.h"
 
 namespace lockstep::node {
