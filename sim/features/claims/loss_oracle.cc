@@ -26,15 +26,17 @@ bool has_paused_too_long(const Transaction& transaction, const Round& round) {
 }
 
 // A commit was under way when the transaction took the writer, and did not outlast its leader.
-bool has_seen_lost_commit(const Transaction& transaction, const Round::Kill& kill,
-                          const Ledger& ledger, const Commits& commits) {
+bool has_seen_lost_commit(const Transaction& transaction, const Round& round, const Ledger& ledger,
+                          const Commits& commits) {
+  const Round::Kill& kill = *round.kill;
   if (!kill.term || transaction.locked > kill.time + milliseconds(10)) return false;
-  return std::ranges::any_of(ledger, [&](const Transaction& other) {
-    const auto commit = commits.find(other.number);
-    return other.commit_called.time < transaction.locked && other.ended.time > kill.time &&
-           other.began.time > kill.time - seconds(10) && !other.only_polls() &&
-           (commit == commits.end() || commit->second.term != *kill.term);
-  });
+  return std::ranges::any_of(
+      ledger | std::views::drop(round.first_transaction), [&](const Transaction& other) {
+        const auto commit = commits.find(other.number);
+        return other.commit_called.time < std::min(transaction.locked, kill.time) &&
+               other.ended.time > kill.time && !other.only_polls() &&
+               (commit == commits.end() || commit->second.term != *kill.term);
+      });
 }
 
 std::optional<Sign> exception_for(const Transaction& transaction, const Round& round,
@@ -46,7 +48,7 @@ std::optional<Sign> exception_for(const Transaction& transaction, const Round& r
     return Sign::lost_unrepeatable;
   // Every repeat of such a transaction has the same results.
   if (std::ranges::all_of(transaction.operations, &Operation::is_blind)) return std::nullopt;
-  if (round.kill && has_seen_lost_commit(transaction, *round.kill, ledger, commits))
+  if (round.kill && has_seen_lost_commit(transaction, round, ledger, commits))
     return Sign::lost_with_commit;
   if (has_lost_node && has_paused_too_long(transaction, round)) return Sign::lost_after_pause;
   // Its COMMIT has released the writer, and has left no key from which to learn that.

@@ -86,6 +86,11 @@ class SceneDraws {
     strike(StrikeKind::kill, rng_.chance(3, 4) ? StrikeTarget::own_node : StrikeTarget::leader,
            up_to(seconds(4)));
     scene_.pause = up_to(milliseconds(one_of(rng_, {0, 0, 0, 100, 1'000})));
+    if (!rng_.derive("unsent entries", static_cast<std::uint64_t>(round_)).chance(1, 6)) return;
+    // The leader dies with entries that it has not sent. No node has missed it before the kill.
+    scene_.uses_follower = false;
+    scene_.prelude = Scene::Prelude::isolated_leader;
+    scene_.rivals = 0;
   }
 
   void one_reset() {
