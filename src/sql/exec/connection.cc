@@ -326,6 +326,7 @@ Status Connection::use_foreign_keys(bool on) {
   if (foreign_keys_ == on) return {};
   CHECK(!in_transaction());
   foreign_keys_ = on;
+  ++foreign_keys_changes_;
   CHECK(sqlite3_db_config(db_, SQLITE_DBCONFIG_ENABLE_FKEY, on ? 1 : 0, nullptr) == SQLITE_OK);
   return {};
 }

@@ -83,7 +83,7 @@ class Connection {
   [[nodiscard]] SchemaPin& schema_pin() { return schema_pin_; }  // Only a reader uses it.
   // It grows when the schema of a reader or the settings change, which outdates cached statements.
   [[nodiscard]] std::uint64_t generation() const {
-    return schema_pin_.changes() + settings_.changes();
+    return schema_pin_.changes() + settings_.changes() + foreign_keys_changes_;
   }
   [[nodiscard]] Vfs& vfs() { return vfs_; }
   // Whether the current request has used its seed.
@@ -166,6 +166,7 @@ class Connection {
   DatabaseFiles& files_;
   const Role role_;
   bool foreign_keys_ = false;
+  std::uint64_t foreign_keys_changes_ = 0;
   bool is_near_quota_ = false;
   const std::uint64_t step_limit_;
   const RequestLimits limits_;

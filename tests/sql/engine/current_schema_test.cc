@@ -55,6 +55,17 @@ TEST(CurrentSchema, a_view_without_tables_has_its_new_definition) {
   }
 }
 
+TEST(CurrentSchema, a_description_follows_the_foreign_keys_of_its_stream) {
+  Rig rig;
+  rig.run({"CREATE TABLE child(a REFERENCES missing)"});
+  for (const bool is_on : {false, true, false}) {
+    StreamRead read{.state = {}, .only_describes = true};
+    read.state.foreign_keys = is_on;
+    EXPECT_EQ(read_on_stream(rig, "INSERT INTO child VALUES(1)", read).contains("no such table"),
+              is_on);
+  }
+}
+
 TEST(CurrentSchema, a_description_is_not_that_of_a_cached_statement) {
   for (const bool has_snapshot : {false, true}) {
     Rig rig;
