@@ -14,7 +14,7 @@ constexpr unsigned kSqliteErrorCode = 1;
 constexpr unsigned kSqliteAuthCode = 23;
 
 bool can_remember(const Statement& statement, const StatementResult& description) {
-  if (description.scope.empty() || description.is_explain) return false;
+  if (description.is_explain) return false;
   if (!statement.pragma.empty()) return is_pragma_without_effect(statement);
   return statement.kind == Statement::Kind::read || statement.changes_rows;
 }
