@@ -40,7 +40,7 @@ def problems_of(scenarios, schema, command, folder):
     """All of `scenarios` have the same number of nodes."""
     folder.mkdir()
     adapter, problems = Adapter([*command, folder / "app.db"], TIMEOUT), [None]
-    with closing(Nodes(folder, scenarios[0].nodes, schema, TIMEOUT)) as nodes:
+    with closing(Nodes(folder, scenarios[0].nodes, schema, TIMEOUT, "")) as nodes:
         try:
             for scenario in scenarios:
                 nodes.reset(after_failure=bool(problems[-1]))
