@@ -1,0 +1,52 @@
+// MemoryRules follows the calls of one process, and says where the manual lets a call return
+// without a request (docs/reference/library-requests.md). It never looks into the cache.
+#pragma once
+
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+
+namespace lockstep::sim::descriptions {
+
+struct Text {
+  enum class Kind { query, change, pragma, pragma_without_effect };
+
+  const char* sql;
+  Kind kind = Kind::query;
+  bool expands_star = false;
+};
+
+// What a connection's program knows about it.
+struct ConnectionFacts {
+  bool has_response = false;
+  bool has_temp_table = false;
+  bool is_in_transaction = false;
+  bool has_deferred_keys = false;
+};
+
+class MemoryRules {
+ public:
+  void note_success(const Text& text) { proven_.insert(text.sql); }
+  // The statement has failed to compile at a step, or was finalized without one.
+  void note_doubt(const Text& text) { proven_.erase(text.sql); }
+  void note_column_use(const Text& text) {
+    if (text.expands_star) inspected_.insert(text.sql);
+  }
+  // Returns the server's last answer for a PRAGMA without effect, which the caller keeps current.
+  std::string& pragma_answer(const Text& text, bool describes) {
+    return pragma_answers_[{text.sql, describes}];
+  }
+
+  // Returns why the call needs a request, or "".
+  [[nodiscard]] std::string_view objection(const Text& text, bool describes,
+                                           const ConnectionFacts& connection) const;
+
+ private:
+  std::set<std::string> proven_;
+  std::set<std::string> inspected_;
+  std::map<std::pair<std::string, bool>, std::string> pragma_answers_;
+};
+
+}  // namespace lockstep::sim::descriptions
