@@ -8,6 +8,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/requests.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::claims {
 namespace {
@@ -23,6 +24,11 @@ struct LedgerState {
   LogIndex index = {};
   std::array<std::int64_t, 2> polled = {};
   std::map<std::int64_t, std::int64_t> cells = {{0, 0}, {1, 0}, {2, 0}};
+};
+
+struct StoredTime {
+  std::int64_t time = 0;
+  Term term = {};  // Of its commit.
 };
 
 bool has_polled(const Transaction& transaction, const LedgerState& state) {
@@ -96,7 +102,7 @@ class LedgerOracle {
   }
 
   void judge_commit(const Transaction& transaction, LogIndex index) {
-    if (index != states_.back().index) time_before_entry_ = latest_time_;
+    if (index != states_.back().index) before_entry_ = latest_;
     expect(kLedgerOutcomeRule, transaction, transaction.end != Transaction::End::no_effect,
            fmt::format("entry {} holds it, but its client was told: {}", index.value,
                        transaction.error));
@@ -111,12 +117,23 @@ class LedgerOracle {
            has_polled(transaction, states_.back()),
            fmt::format("it has counted other rows than those before its entry {}", index.value));
     for (std::size_t part = 0; part < transaction.operations.size(); ++part)
-      if (transaction.operations[part].adds_row()) judge_row(transaction, part);
+      if (transaction.operations[part].adds_row()) judge_row(transaction, part, term_at(index));
     states_.push_back(state_after(states_.back(), transaction));
     states_.back().index = index;
   }
 
-  void judge_row(const Transaction& transaction, std::size_t part) {
+  [[nodiscard]] Term term_at(LogIndex index) const {
+    return world_.raft_oracle().committed().at(index.value - 1).term;
+  }
+
+  // A node that has missed a whole term hands its transaction to the next leader with the old
+  // times. The manual lets the time go back at a change of leader, but not in a claim.
+  [[nodiscard]] bool has_missed_term(const Transaction& transaction, Term term) const {
+    return !transaction.is_claimed && term_at(transaction.began.committed) < before_entry_.term &&
+           before_entry_.term < term && excluded("old times of a node that has missed a term");
+  }
+
+  void judge_row(const Transaction& transaction, std::size_t part, Term term) {
     const auto found = stored_.find(
         {static_cast<std::int64_t>(transaction.number), static_cast<std::int64_t>(part)});
     expect(kStoredRule, transaction, found != stored_.end(), "one of its rows is missing");
@@ -131,10 +148,11 @@ class LedgerOracle {
     expect("random seed reused", transaction, tokens_.insert(row.token.value()).second,
            "another row has the same random value");
     const std::int64_t time = row.time.value();
-    expect("time contradicts commit order", transaction, time >= time_before_entry_,
+    expect("time contradicts commit order", transaction,
+           time >= before_entry_.time || has_missed_term(transaction, term),
            fmt::format("its row {} has a time {} ms before that of an earlier commit", part,
-                       time_before_entry_ - time));
-    latest_time_ = std::max(latest_time_, time);
+                       before_entry_.time - time));
+    if (time > latest_.time) latest_ = {time, term};
     const bool has_ended = transaction.end != Transaction::End::unknown;
     world_.write_oracle().judge_time(transaction.text(), WallTime{time}, transaction.began.time,
                                      has_ended ? transaction.ended.time : world_.now());
@@ -164,8 +182,8 @@ class LedgerOracle {
   std::map<std::int64_t, std::int64_t> cells_;
   std::vector<LedgerState> states_ = {LedgerState{}};
   std::set<std::int64_t> tokens_;
-  std::int64_t latest_time_ = 0;
-  std::int64_t time_before_entry_ = 0;
+  StoredTime latest_;
+  StoredTime before_entry_;  // The latest one before the entry that is being judged.
 };
 
 }  // namespace

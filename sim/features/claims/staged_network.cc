@@ -50,9 +50,7 @@ Mishap StagedNetwork::choose_mishap(const api::Request& request) {
   const Scene& scene = round_->scene;
   const bool commits =
       std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
-  const bool is_claimed = std::ranges::count(round_->claims, transaction_->number,
-                                             &Round::AcceptedClaim::transaction) > 0;
-  if (commits && std::exchange(has_sent_commit_, true) && is_claimed &&
+  if (commits && std::exchange(has_sent_commit_, true) && transaction_->is_claimed &&
       !std::exchange(has_sent_second_commit_, true)) {
     world_.trace().count(Sign::second_commit);
     return scene.second_commit;
@@ -110,7 +108,7 @@ void StagedNetwork::deliver(Delivery delivery) {
 
 // Only a transaction that holds the writer gets a ticket, so one shows that a claim was accepted.
 ClientLink::Witness StagedNetwork::witness_for(const Delivery& delivery, TimePoint sent) {
-  return [&world = world_, &round = *round_, number = transaction_->number, sent,
+  return [&world = world_, &round = *round_, &transaction = *transaction_, sent,
           claimed = text_member(delivery.request.body, "claim"),
           is_copy = delivery.flight == nullptr](const api::Response& response) {
     const std::string ticket = text_member(response.body, "ticket");
@@ -118,7 +116,9 @@ ClientLink::Witness StagedNetwork::witness_for(const Delivery& delivery, TimePoi
     round.tickets.try_emplace(ticket, world.now());
     if (claimed.empty()) return;
     world.trace().count(is_copy ? Sign::claim_copy_accepted : Sign::claim_accepted);
-    round.claims.push_back({number, round.tickets.at(claimed), sent, leading_term(world)});
+    transaction.is_claimed = true;
+    round.claims.push_back(
+        {transaction.number, round.tickets.at(claimed), sent, leading_term(world)});
   };
 }
 
