@@ -146,6 +146,9 @@ void PlainSession::load(const std::string& file, PlainSession& staging) {
   CHECK(copy != nullptr);
   CHECK(sqlite3_backup_step(copy, -1) == SQLITE_DONE);
   CHECK(sqlite3_backup_finish(copy) == SQLITE_OK);
+  // The next call would otherwise read the schema of `file`, which may be gone by then.
+  CHECK(sqlite3_deserialize(source, "main", nullptr, 0, 0, SQLITE_DESERIALIZE_READONLY) ==
+        SQLITE_OK);
 }
 
 Outcome PlainSession::run(const Statement& statement, const KeyChoice& choice) {

@@ -30,7 +30,7 @@ class PlainSession {
   void inherit(const PlainSession& other);
 
   // These two exchange the bytes of the main database, outside a transaction. `staging` is any
-  // other session. It is of no other use afterwards, and must not outlive `file`.
+  // other session. It is of no other use afterwards.
   [[nodiscard]] std::string file();
   void load(const std::string& file, PlainSession& staging);
 
