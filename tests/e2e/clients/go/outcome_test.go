@@ -50,7 +50,8 @@ func TestCountersOfAReplacedStreamFailUntilTheyAreSet(t *testing.T) {
 	tx := must(db.Begin())
 	defer tx.Rollback()
 	run(t, tx, "INSERT INTO counted VALUES(100 + last_insert_rowid())")
-	p.interceptWith(failing("last_insert_rowid", 1, 400, "STREAM_EXPIRED", "fault"))
+	// The claim fails first, and then the repeat on the old baton.
+	p.interceptWith(failing("last_insert_rowid", 2, 400, "STREAM_EXPIRED", "fault"))
 	p.arm(loseResponse, "SELECT", 1)
 	says(t, errorOf(tx.Exec("SELECT 1")), "last_insert_rowid() was lost")
 }

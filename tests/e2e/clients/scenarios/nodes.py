@@ -58,7 +58,7 @@ class Nodes:
     def await_version(self, version: int) -> None:
         """A new cluster raises its version a moment after it has started."""
         for node in list(self.cluster) if version else []:
-            node.wait_until(lambda: node.status("store.settings.cluster_version") >= version,
+            node.wait_until(lambda: int(node.status("store.settings.cluster_version")) >= version,
                             f"cluster version {version}")
 
     def in_order(self, order: str) -> list[int]:
