@@ -13,8 +13,12 @@ namespace {
 
 // A disk has to be full just when a file that it had room for is renamed.
 constexpr auto kRareRefusal = static_cast<std::size_t>(Refusal::full_rename);
-// Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.
-constexpr auto kRareSign = static_cast<std::size_t>(Sign::damaged_beside);
+constexpr auto kRareSigns = std::to_array({
+    // Two of five machines have to be damaged at once: seeds 160022001..160023000 have no such run.
+    Sign::damaged_beside,
+    // Another client has to commit a conflicting write between a reset and the repeat.
+    Sign::lost_with_response,
+});
 // Only --workload and --age check these.
 constexpr auto kRulesOfOtherModes =
     std::to_array<Rule>({"SQL invariant violated", "data deleted before its retention ended",
@@ -97,7 +101,9 @@ std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
   for (std::size_t i = 0; i < kFaults; ++i)
     if (faults[i].felt == 0) names.push_back(fault_name(static_cast<Fault>(i)));
   for (std::size_t i = 0; i < kSigns; ++i)
-    if (signs[i] == 0 && (i != kRareSign || seeds >= kSeedsForRare)) names.push_back(kSignNames[i]);
+    if (signs[i] == 0 &&
+        (seeds >= kSeedsForRare || std::ranges::count(kRareSigns, static_cast<Sign>(i)) == 0))
+      names.push_back(kSignNames[i]);
   for (std::size_t i = 0; i < kRefusals; ++i)
     if (refusals[i] == 0 && (i != kRareRefusal || seeds >= kSeedsForRare))
       names.push_back(kRefusalNames[i]);
