@@ -83,8 +83,9 @@ class SceneDraws {
     scene_.is_promised = true;
     cue_in(draw_ledger_transaction(rng_));
     compete();
+    const Duration length = up_to(seconds(4));
     strike(StrikeKind::kill, rng_.chance(3, 4) ? StrikeTarget::own_node : StrikeTarget::leader,
-           up_to(seconds(4)));
+           length);
     scene_.pause = up_to(milliseconds(one_of(rng_, {0, 0, 0, 100, 1'000})));
     if (!rng_.derive("unsent entries", static_cast<std::uint64_t>(round_)).chance(1, 6)) return;
     // The leader dies with entries that it has not sent. No node has missed it before the kill.
@@ -107,11 +108,12 @@ class SceneDraws {
     cue_in(rng_.chance(1, 2) ? notes(2) : draw_ledger_transaction(rng_));
     scene_.ending = rng_.chance(2, 3) ? Scene::Ending::cancellation : Scene::Ending::timeout;
     scene_.pause = up_to(milliseconds(one_of(rng_, {0, 500})));
-    if (rng_.chance(2, 3))
+    if (rng_.chance(2, 3)) {
       scene_.mishap = draw_any_mishap(rng_);
-    else
-      strike(one_of(rng_, {StrikeKind::kill, StrikeKind::freeze}), StrikeTarget::own_node,
-             up_to(seconds(2)));
+      return;
+    }
+    const Duration length = up_to(seconds(2));
+    strike(one_of(rng_, {StrikeKind::kill, StrikeKind::freeze}), StrikeTarget::own_node, length);
   }
 
   // The old node still has the first commit when it comes back.
@@ -122,8 +124,8 @@ class SceneDraws {
       cue_in_idle_set();
     else
       cue_in(rng_.chance(3, 4) ? notes(1) : draw_ledger_transaction(rng_), true);
-    strike(one_of(rng_, {StrikeKind::freeze, StrikeKind::isolate}), StrikeTarget::own_node,
-           draw_between(rng_, seconds(1), seconds(4)));
+    const Duration length = draw_between(rng_, seconds(1), seconds(4));
+    strike(one_of(rng_, {StrikeKind::freeze, StrikeKind::isolate}), StrikeTarget::own_node, length);
     if (rng_.chance(1, 2)) scene_.second_commit = draw_any_mishap(rng_);
   }
 
