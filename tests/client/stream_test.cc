@@ -60,6 +60,17 @@ TEST_F(StreamTest, write_reports_its_own_error_after_the_response_to_its_fence_i
   EXPECT_TRUE(node.responses.empty());
 }
 
+TEST_F(StreamTest, unknown_outcome_says_why_the_fence_failed) {
+  node.responses = {std::nullopt, failure("SQLITE_ERROR"),
+                    Answer{.status = 403,
+                           .headers = {},
+                           .body = R"({"code":"FORBIDDEN","message":"no permission"})"}};
+  const Outcome outcome = stream.run(Statement("INSERT INTO missing VALUES(1)"));
+  EXPECT_EQ(outcome.kind, Outcome::Kind::unknown);
+  EXPECT_TRUE(outcome.message.ends_with("settle the outcome failed with: no permission"))
+      << outcome.message;
+}
+
 TEST_F(StreamTest, constraint_error_on_a_new_stream_sets_changes_to_zero) {
   lose_stream_after_write();
   node.responses = {failure("SQLITE_CONSTRAINT"), success("0")};

@@ -229,7 +229,7 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
       if (used.code.empty()) return reply;
       if (used.reason == kKeyExpired ||
           (!used.is_transient() && used.code != "IDEMPOTENCY_KEY_REUSED"))
-        return unknown(reply);
+        return unknown(reply, used);
       is_fenced = true;
     }
     if (try_claim(reply)) {
@@ -257,14 +257,13 @@ Reply Call::use_up(const std::string& key) {
 Reply Call::settle(const Pipeline& request, const std::string& key, const Reply& last) {
   const Duration limit = timed_out_.empty() ? kSettleTime : *options_.waiting.silence;
   Call settling(cluster_, {.waiting = {.silence = limit}, .timeout = limit}, cluster_id);
-  std::optional<Reply> reply = settling.use_up_or_fetch(request, key, last);
-  return reply ? *std::move(reply) : unknown(last);
+  Settled reply = settling.use_up_or_fetch(request, key, last);
+  return reply ? *std::move(reply) : unknown(last, reply.error());
 }
 
-// Returns the stored response of the request, STREAM_EXPIRED if the key was free, or nothing if
-// that cannot be found out.
-std::optional<Reply> Call::use_up_or_fetch(const Pipeline& request, const std::string& key,
-                                           const Reply& last) {
+// Returns the stored response of the request, or STREAM_EXPIRED if the key was free.
+Call::Settled Call::use_up_or_fetch(const Pipeline& request, const std::string& key,
+                                    const Reply& last) {
   while (true) {
     Reply reply = use_up(key);
     if (reply.code.empty()) return Reply("STREAM_EXPIRED", last.message);
@@ -272,7 +271,8 @@ std::optional<Reply> Call::use_up_or_fetch(const Pipeline& request, const std::s
       reply = attempt(request, key);
       if (reply.is_final() || reply.code == "ALREADY_COMMITTED") return reply;
     }
-    if (!reply.is_transient() || reply.reason == kKeyExpired || !wait()) return std::nullopt;
+    if (!reply.is_transient() || reply.reason == kKeyExpired || !wait())
+      return std::unexpected(std::move(reply));
     node.reset();
   }
 }
@@ -283,6 +283,12 @@ Reply Call::unknown(const Reply& last) {
           "the outcome of the commit is unknown: it may or may not take effect, so check the data "
           "before you repeat it. The last attempt failed with: " +
               last.message};
+}
+
+Reply Call::unknown(const Reply& last, const Reply& obstacle) {
+  Reply reply = unknown(last);
+  reply.message += ". The request that should settle the outcome failed with: " + obstacle.message;
+  return reply;
 }
 
 }  // namespace lockstep::client

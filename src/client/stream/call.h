@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <optional>
 #include <set>
@@ -78,6 +79,7 @@ class Call {
 
  private:
   enum class Mode : std::uint8_t { brief, read, without_key, commit };
+  using Settled = std::expected<Reply, Reply>;  // The error is why the outcome stays unknown.
 
   Reply attempt(const Pipeline& request, const std::string& key, Mode mode = Mode::commit);
   Reply post(const Pipeline& request, const std::string& key, Mode mode);
@@ -86,9 +88,9 @@ class Call {
   bool try_claim(const Reply& reply);
   Reply use_up(const std::string& key);
   Reply settle(const Pipeline& request, const std::string& key, const Reply& last);
-  std::optional<Reply> use_up_or_fetch(const Pipeline& request, const std::string& key,
-                                       const Reply& last);
+  Settled use_up_or_fetch(const Pipeline& request, const std::string& key, const Reply& last);
   Reply unknown(const Reply& last);
+  Reply unknown(const Reply& last, const Reply& obstacle);
 
   Cluster& cluster_;
   CallOptions options_;

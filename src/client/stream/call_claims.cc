@@ -63,8 +63,8 @@ Reply Call::settle_both(const Pipeline& request, const Reply& last) {
   const std::string key = std::exchange(first_key_, {});
   node.reset();
   if (LOCKSTEP_BUG(second_commit_fences_one_stream)) return attempt(request, key);
-  std::optional<Reply> reply = use_up_or_fetch(request, key, last);
-  if (!reply) return unknown(last);
+  Settled reply = use_up_or_fetch(request, key, last);
+  if (!reply) return unknown(last, reply.error());
   // The caller must not repeat a transaction that an operator or a limit has ended.
   if (reply->code == "STREAM_EXPIRED" && last.is_intended()) reply->reason = last.reason;
   return *std::move(reply);
