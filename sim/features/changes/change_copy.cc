@@ -27,7 +27,7 @@ namespace json = boost::json;
 // comes in parts.
 struct ExactValueBuilder {
   using Text = json::string_view;
-  using Code = json::error_code;
+  using Code = boost::system::error_code;
   // NOLINTBEGIN(readability-identifier-naming): Boost.JSON prescribes these names.
   static constexpr std::size_t max_object_size = SIZE_MAX;
   static constexpr std::size_t max_array_size = SIZE_MAX;
@@ -158,7 +158,7 @@ std::string rows_text(const sql::CommandResult& rows) {
 
 json::value parse_exactly(std::string_view text) {
   json::basic_parser<ExactValueBuilder> parser(json::parse_options{});
-  json::error_code error;
+  boost::system::error_code error;
   const std::size_t parsed = parser.write_some(false, text.data(), text.size(), error);
   CHECK(!error && parsed == text.size());
   return parser.handler().stack.release();
