@@ -49,7 +49,8 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
 endif()
 include(CheckLinkerFlag)
 check_linker_flag(CXX -fuse-ld=mold LOCKSTEP_HAS_MOLD)
-if(LOCKSTEP_HAS_MOLD)
+# Debian 12's mold crashes when it links lockstepd with link-time optimization, as ci/tune does.
+if(LOCKSTEP_HAS_MOLD AND NOT CMAKE_CXX_FLAGS MATCHES -flto)
   add_link_options(-fuse-ld=mold)
 endif()
 
