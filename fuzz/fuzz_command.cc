@@ -27,7 +27,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   }
   std::string again = writer.take();
   if (command->own_commit) wire::request_own_commit(again);
-  wire::stamp_command(again, {command->stamp, command->seed, command->foreign_keys, command->room});
+  wire::stamp_command(again, {command->stamp, command->seed, command->foreign_keys, command->room,
+                              command->check_vectors});
   if (bytes.front() == 1) return 0;  // read, and never written any more
   if ((static_cast<std::uint8_t>(bytes[wire::kFlagsAt]) & wire::kLongSeedFlag) == 0) {
     again[wire::kFlagsAt] ^= wire::kLongSeedFlag;
