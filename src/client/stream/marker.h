@@ -68,6 +68,7 @@ Result<bool> file_starts_with(const std::string& path, std::string_view bytes);
 inline constexpr char kHowToLoadFile[] =
     "Stop the programs that use it, and copy it with `sqlite3 'file:FILE?mode=rw' '.backup "
     "copy.db'`. Load the copy with `lockstep -e '.restore copy.db' ADDRESS`, which replaces the "
-    "cluster's data. Then move the file away";
+    "cluster's data. Then move the file away. If you are going back to a file instead, do not load "
+    "it, because the cluster may have newer commits. Start the program without `lockstep run`";
 
 }  // namespace lockstep::client
