@@ -101,6 +101,7 @@ struct Transaction {
   std::optional<Ending> ending = {};
   std::size_t node = 0;            // On which it took the writer.
   bool has_lost_response = false;  // The network has delivered a request, but not its response.
+  bool has_reused_baton = false;   // A late request has arrived after the client had repeated it.
   bool is_claimed = false;         // A leader has accepted a claim of it.
 };
 

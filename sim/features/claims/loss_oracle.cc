@@ -56,7 +56,9 @@ std::optional<Sign> exception_for(const Transaction& transaction, const Round& r
   if (transaction.only_polls() && called != kNever &&
       (transaction.has_lost_response || (round.kill && called <= round.kill->time)))
     return Sign::lost_empty_commit;
-  if (transaction.has_lost_response && called == kNever) return Sign::lost_with_response;
+  // The node rolls a transaction back when a baton comes twice, even if its COMMIT is under way.
+  if ((transaction.has_lost_response && called == kNever) || transaction.has_reused_baton)
+    return Sign::lost_with_response;
   return std::nullopt;
 }
 

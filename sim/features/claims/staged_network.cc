@@ -26,6 +26,11 @@ std::string text_member(std::string_view body, const std::string& name) {
   return std::string(body.substr(0, body.find('"')));
 }
 
+bool may_commit(const api::Request& request) {
+  return std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) >
+         0;
+}
+
 }  // namespace
 
 void StagedNetwork::follow(Round& round, Transaction& transaction) {
@@ -48,9 +53,7 @@ bool StagedNetwork::is_silent(std::size_t machine) const {
 
 Mishap StagedNetwork::choose_mishap(const api::Request& request) {
   const Scene& scene = round_->scene;
-  const bool commits =
-      std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
-  if (commits && std::exchange(has_sent_commit_, true) && transaction_->is_claimed &&
+  if (may_commit(request) && std::exchange(has_sent_commit_, true) && transaction_->is_claimed &&
       !std::exchange(has_sent_second_commit_, true)) {
     world_.trace().count(Sign::second_commit);
     return scene.second_commit;
@@ -110,7 +113,10 @@ void StagedNetwork::deliver(Delivery delivery) {
 ClientLink::Witness StagedNetwork::witness_for(const Delivery& delivery, TimePoint sent) {
   return [&world = world_, &round = *round_, &transaction = *transaction_, sent,
           claimed = text_member(delivery.request.body, "claim"),
+          is_late = delivery.mishap == Mishap::late_request && !may_commit(delivery.request),
           is_copy = delivery.flight == nullptr](const api::Response& response) {
+    if (is_late && text_member(response.body, "code") == "BATON_REUSED")
+      transaction.has_reused_baton = true;
     const std::string ticket = text_member(response.body, "ticket");
     if (ticket.empty()) return;
     round.tickets.try_emplace(ticket, world.now());
