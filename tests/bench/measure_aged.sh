@@ -84,14 +84,11 @@ start_aged_systems() {
 $(calc "$(stat -c %s "$work/rqlite1/db.sqlite") / 1e6" 0) MB in rqlite, created in $((($(now_ms) - began) / 1000)) s" >&2
 }
 
-# print_aged TITLE KEY FAULTS_KEY: prints a table row.
-print_aged() { printf '%s %s |\n' "$(compare "$1" "$2")" "$(faults_of "$3")"; }
-
 # compare_scan TITLE SQL: both systems must also return the same rows.
 compare_scan() {
   local system rows=()
   in_turns sql_systems sample_sql "$1" query "$2"
-  print_aged "$1 (ms)" "$1" "$1"
+  compare "$1 (ms)" "$1"
   for system in "${sql_systems[@]}"; do
     timed "$system" query "$2"
     rows+=("$(grep -o '"values":.*]]' "$work/response")")
@@ -107,11 +104,9 @@ aged_load() {
 }
 # sample_aged_load SYSTEM KEY CONNECTIONS OPTION...
 sample_aged_load() {
-  local before name
+  local name
   await_quiet
-  before=$(major_faults "${1}1")
   aged_load "$1" "${@:3}"
-  note_faults "$1" "$2" "$before"
   for name in per_second p50_us p99_us; do sample "$1" "$2-$name" "$(field "$name")"; done
 }
 # run_aged_rounds KEY CONNECTIONS OPTION...: each system first runs the load once to warm up.
@@ -123,22 +118,22 @@ run_aged_rounds() {
 
 compare_aged() {
   local insert="INSERT INTO events(token, account, amount, note) VALUES(hex(randomblob(16)), ?, 1, 'a new event')"
-  printf '| Work | Lockstep | rqlite | Ratio | Major faults |\n|---|--:|--:|--:|--:|\n'
+  printf '| Work | Lockstep | rqlite | Speed-up |\n|---|--:|--:|--:|\n'
   compare_scan "Scan of the documents" "SELECT count(*), sum(instr(body, 'needle')) FROM documents"
   compare_scan "Scan of the events" 'SELECT count(*), sum(amount), max(note) FROM events'
   compare_scan "A sixteenth of the events, in the order of their tokens" \
     "SELECT count(*), sum(amount) FROM events WHERE token < '1'"
   run_aged_rounds event 64 --work read --rows "$events" --sql "SELECT * FROM events WHERE token = $(token '?1')"
-  print_aged "64 readers of an event by its token (reads/s)" event-per_second event
+  compare "64 readers of an event by its token (reads/s)" event-per_second
   run_aged_rounds document 64 --work read --rows "$documents" --sql 'SELECT * FROM documents WHERE id = ?'
-  print_aged "64 readers of a document (reads/s)" document-per_second document
+  compare "64 readers of a document (reads/s)" document-per_second
   run_aged_rounds writers 64 --rows 50000 --sql "$insert"
-  print_aged "64 writers of an event (writes/s)" writers-per_second writers
+  compare "64 writers of an event (writes/s)" writers-per_second
   run_aged_rounds writer 1 --rows 50000 --sql "$insert"
-  print_aged "One such writer (p50, µs)" writer-p50_us writer
-  print_aged "One such writer (p99, µs)" writer-p99_us writer
+  compare "One such writer (p50, µs)" writer-p50_us
+  compare "One such writer (p99, µs)" writer-p99_us
   in_turns sql_systems sample_aged_failover
-  print_aged "Keyed writes resume after kill -9 of the leader (ms)" failover failover
+  compare "Keyed writes resume after kill -9 of the leader (ms)" failover
 }
 
 sample_aged_failover() {

@@ -8,7 +8,7 @@ source ci/lib/debian_program.sh
 source tests/bench/measure_peers_sql.sh
 
 systems=() sql_systems=()
-declare -A server_of=() samples=() faults=() pid_of
+declare -A server_of=() samples=() pid_of
 
 etcd_leads() {
   curl -s -m 2 -d '{}' "127.0.0.1:${http[$1]}/v3/maintenance/status" | grep -Eq '"member_id":"([0-9]+)".*"leader":"\1"'
@@ -74,29 +74,31 @@ take_median() {
   value=${samples[$1 $2]:+$(printf '%s' "${samples[$1 $2]}" | median)}
   samples[$1 $2]=''
 }
-major_faults() { awk '{ print $12 }' "/proc/${pid_of[$1]}/stat"; }
-# note_faults SYSTEM KEY BEFORE: adds the major page faults of its first node since major_faults printed BEFORE.
-note_faults() { faults[$1 $2]=$((${faults[$1 $2]:-0} + $(major_faults "${1}1") - $3)); }
-# faults_of KEY: the sums of note_faults, in the order of the systems.
-faults_of() {
-  local system sums=''
-  for system in "${sql_systems[@]}"; do sums+=${faults[$system $1]:+, ${faults[$system $1]}}; done
-  printf '%s' "${sums#, }"
-}
 rounded() { calc "$1" "$(calc "($1) < 100" 0)"; }
 
-# compare TITLE KEY: prints a table row of Lockstep's figure, and each other system's with a ratio.
-compare() {
-  local system ours value
-  take_median lockstep "$2"
+# two_digits EXPRESSION: its value with two significant digits, such as 0.90, 4.0 or 24,000.
+two_digits() {
+  awk "BEGIN { split(sprintf(\"%.1e\", $1), parts, \"e\"); power = parts[2] + 0
+    printf \"%.\" (power < 1 ? 1 - power : 0) \"f\", parts[1] * 10 ^ power }" |
+    sed -E ':group; s/^([0-9]+)([0-9]{3})/\1,\2/; t group'
+}
+
+# print_row LIST TITLE KEY: prints a table row of Lockstep's figure, and that of each other system in the array LIST
+# with Lockstep's speed-up. The figure is a rate if TITLE ends with "/s)", and otherwise a cost.
+print_row() {
+  local -n columns=$1
+  local system ours value speed_up
+  take_median lockstep "$3"
   ours=$value
-  printf '| %s | %s |' "$1" "$(rounded "$ours")"
-  for system in "${systems[@]:1}"; do
-    take_median "$system" "$2"
-    printf ' %s | %s |' "${value:+$(rounded "$value")}" "${value:+$(calc "$ours / $value" 2)}"
+  printf '| %s | %s |' "$2" "$(two_digits "$ours")"
+  for system in "${columns[@]:1}"; do
+    take_median "$system" "$3"
+    if [[ $2 == *'/s)' ]]; then speed_up="$ours / $value"; else speed_up="$value / $ours"; fi
+    printf ' %s | %s |' "${value:+$(two_digits "$value")}" "${value:+$(two_digits "$speed_up")}"
   done
   printf '\n'
 }
+compare() { print_row systems "$@"; }
 
 # run_load SYSTEM CONNECTIONS OPTION...: leaves the results for `field`.
 run_load() {
@@ -151,7 +153,7 @@ compare_with_io_thread() {
   done
   in_turns own_systems sample_point_reads
   compare "The same readers with \`-http-threads 1\` (reads/s)" rate
-  compare "Server CPU time for such a read (µs)" cpu
+  compare "Server CPU time for a read with that flag (µs)" cpu
   compare "The Raft thread's share of that time (%)" share
   for system in "${sql_systems[@]}"; do create_items "$system"; done
   for size in 20 100; do
@@ -199,7 +201,7 @@ sample_failover() {
 
 compare_requests() {
   local system
-  printf '| Work | Lockstep | rqlite | Ratio | etcd | Ratio |%s\n' "${previous:+ Previous | Ratio |}"
+  printf '| Work | Lockstep | rqlite | Speed-up | etcd | Speed-up |%s\n' "${previous:+ Previous | Speed-up |}"
   printf '|---|--:|--:|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
   start_systems 1
   in_turns systems sample_rate 64
@@ -229,7 +231,8 @@ compare_requests() {
 }
 
 # publish NAME COMMAND: prints the table that COMMAND prints, and keeps it in --folder as NAME.md. With --update-page,
-# it also replaces the table of that name in the manual, without the rows on single threads.
+# it also replaces the table of that name in the manual, without the rows on single threads. The point reads of the
+# case aged are left out too, because the cause of rqlite's low rates there is not known.
 publish() {
   local table=$folder/$1.md printer
   exec 3> >(tee "$table")
@@ -239,7 +242,7 @@ publish() {
   stop_all
   wait "$printer"
   echo
-  [[ -z $update_page ]] || grep -vE "^\| The (Raft thread|writer)'s " "$table" |
+  [[ -z $update_page ]] || grep -vE "^\| (The (Raft thread|writer)'s|64 readers of an? (event|document)) " "$table" |
     sed -i -e "/^<!-- $1 -->\$/,/^<!-- end -->\$/{//!d}" -e "/^<!-- $1 -->\$/r /dev/stdin" docs/testing/benchmarks.md
 }
 

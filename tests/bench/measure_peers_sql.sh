@@ -35,35 +35,22 @@ await_quiet() {
 # sample_sql SYSTEM KEY ENDPOINT SQL...: a query runs once to warm up, directly before each timed run, because some
 # virtual machines evict cached pages although memory is free.
 sample_sql() {
-  local before faults_before writer='execute\|loop' # An idle event loop runs the writer's jobs itself.
+  local before writer='execute\|loop' # An idle event loop runs the writer's jobs itself.
   await_quiet
   before=$(thread_nanoseconds "${1}1" "$writer")
   [[ $3 != query ]] || timed "$1" "${@:3}"
-  faults_before=$(major_faults "${1}1")
   timed "$1" "${@:3}"
-  note_faults "$1" "$2" "$faults_before"
   sample "$1" "$2" "$took_ms"
   [[ $1 == rqlite ]] || sample "$1" "$2-cpu" $((($(thread_nanoseconds "${1}1" "$writer") - before) / 1000000 + 1))
 }
 
-# print_speed TITLE KEY: prints a table row.
-print_speed() {
-  local system ours value
-  take_median lockstep "$2"
-  ours=$value
-  printf '| %s | %s |' "$1" "$(rounded "$ours")"
-  for system in "${sql_systems[@]:1}"; do
-    take_median "$system" "$2"
-    printf ' %s | %s |' "${value:+$(rounded "$value")}" "${value:+$(calc "$value / $ours" 2)}"
-  done
-  printf '\n'
-}
+print_speed() { print_row sql_systems "$@"; }
 
 # compare_speed TITLE ROUNDS ENDPOINT SQL...
 compare_speed() {
   local rounds=$(($2 < rounds ? $2 : rounds))
   in_turns sql_systems sample_sql "$1" "${@:3}"
-  printf '%s %s |\n' "$(print_speed "$1" "$1")" "$(faults_of "$1")"
+  print_speed "$1" "$1"
 }
 
 # write_in_turns KEY SQL...: each system runs the statements once.
@@ -110,8 +97,8 @@ compare_large_writes() {
 
 compare_queries() {
   local system i inserts=()
-  printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up |%s Major faults |\n' "${previous:+ Previous (ms) | Speed-up |}"
-  printf '|---|--:|--:|--:|%s--:|\n' "${previous:+--:|--:|}"
+  printf '| SQL | Lockstep (ms) | rqlite (ms) | Speed-up |%s\n' "${previous:+ Previous (ms) | Speed-up |}"
+  printf '|---|--:|--:|--:|%s\n' "${previous:+--:|--:|}"
   start_systems 1
   create_orders
   # shellcheck disable=SC2034  # The table of large writes takes its own samples of create_orders.

@@ -58,7 +58,7 @@ idle_stream_memory() {
 plain_writes_beside_previous() {
   systems=(lockstep previous) sql_systems=(lockstep previous) server_of=([lockstep]=$bin/lockstepd [previous]=$previous)
   start_systems 3
-  printf '| Plain writes on three nodes (target: within 3 %%) | Lockstep | Previous | Ratio |\n'
+  printf '| Plain writes on three nodes (target: within 3 %%) | Lockstep | Previous | Speed-up |\n'
   in_turns systems sample_rate 64
   compare "64 writers (writes/s)" rate
   in_turns systems sample_one_writer

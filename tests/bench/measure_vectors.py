@@ -81,7 +81,7 @@ def main() -> int:
     rows = int(sys.argv[2]) if len(sys.argv) > 2 else 50_000
     random.seed(1)
     has_missed = False
-    print("| Floats | Metric | `vector_top_k` | sqlite-vec | Ratio | Plain scan |")
+    print("| Floats | Metric | `vector_top_k` | sqlite-vec | Speed-up | Plain scan |")
     print("|--:|---|--:|--:|--:|--:|")
     for elements in list(map(int, sys.argv[3:])) or [384, 768, 1536, 3072]:
         with tempfile.TemporaryDirectory() as scratch:
@@ -92,7 +92,7 @@ def main() -> int:
                     ours, theirs, scan = measure(node, metric, elements)
                     has_missed |= ours / theirs > (1.2 if elements < 768 else 1)
                     print(f"| {elements:,} | {metric} | {ours:.0f} ms | {theirs:.0f} ms | "
-                          f"{ours / theirs:.2f} | {scan:.0f} ms |", flush=True)
+                          f"{theirs / ours:.2f} | {scan:.0f} ms |", flush=True)
             finally:
                 node.kill()
     return int(has_missed)

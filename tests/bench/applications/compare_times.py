@@ -1,12 +1,13 @@
 """Times each case on loopback, and prints the table of docs/testing/benchmarks.md and the targets.
 
-The placements take turns. A ratio is PostgreSQL's time over Lockstep's, so higher is better.
-The ratio at 0.5 ms is calculated. It adds that time for each round trip that count_trips.py has
+The placements take turns. A speed-up is PostgreSQL's time over Lockstep's, so higher is better.
+The speed-up at 0.5 ms is calculated. It adds that time for each round trip that count_trips.py has
 counted, and nothing for bandwidth. PostgreSQL is always on another machine than the program.
 """
 import json
 import sys
 from dataclasses import dataclass
+from decimal import Decimal
 from pathlib import Path
 from statistics import median
 
@@ -16,7 +17,8 @@ from workers import POSTGRES, Worker, parser_of_servers, servers_of
 
 ROUND_TRIP_MS = 0.5
 HEADER = ("| Work | Placement | Round trips | PostgreSQL's | Loopback (ms) | PostgreSQL's "
-          f"| Ratio on loopback | Ratio at {ROUND_TRIP_MS} ms |\n|---|---|--:|--:|--:|--:|--:|--:|")
+          f"| Speed-up on loopback | Speed-up at {ROUND_TRIP_MS} ms |\n"
+          "|---|---|--:|--:|--:|--:|--:|--:|")
 
 
 @dataclass(frozen=True)
@@ -37,6 +39,10 @@ def median_ms(case: Case, workers: dict[str, Worker], rounds: int) -> dict[str, 
         sys.exit(f"the results differ between the placements: {case.name}")
     return {placement: 1000 * median(seconds for seconds, _ in each)
             for placement, each in runs.items()}
+
+
+def two_digits(value: float) -> str:
+    return f"{Decimal(f'{value:.1e}'):,f}"
 
 
 def report_targets(row: Row) -> None:
@@ -64,9 +70,9 @@ def main() -> None:
             row = Row(f"{case.name}, {placement}", targets, trips[placement],
                       near[POSTGRES] / near[placement], far[POSTGRES] / far[placement])
             rows.append(row)
+            figures = near[placement], near[POSTGRES], row.loopback, row.delayed
             print(f"| {case.name} | {placement.capitalize()} | {row.trips} | {trips[POSTGRES]} "
-                  f"| {near[placement]:.2f} | {near[POSTGRES]:.2f} | {row.loopback:.2f} "
-                  f"| {row.delayed:.2f} |", flush=True)
+                  f"| {' | '.join(map(two_digits, figures))} |", flush=True)
     for row in rows:
         report_targets(row)
 
