@@ -110,7 +110,7 @@ endfunction()
 set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # It takes the files of a batch for headers. And it is to inline what is short across them.
-  add_compile_options(-Wno-subobject-linkage --param=max-inline-insns-auto=30)
+  add_compile_options($<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage> --param=max-inline-insns-auto=30)
   # The compiler collects its garbage only above 512 MiB, which saves a sixth of its time for 130 MB more memory.
   add_compile_options(--param=ggc-min-heapsize=524288)
 endif()

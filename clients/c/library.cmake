@@ -68,9 +68,7 @@ set_target_properties(lockstep_preload PROPERTIES OUTPUT_NAME lockstep-preload U
                       LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/lib/lockstep)
 target_include_directories(lockstep_preload PRIVATE ${CMAKE_SOURCE_DIR}/src)
 target_compile_definitions(lockstep_preload PRIVATE _GNU_SOURCE)
-get_target_property(flags lockstep_preload COMPILE_OPTIONS)
-list(REMOVE_ITEM flags -Wno-subobject-linkage)  # It is only for C++.
-set_target_properties(lockstep_preload PROPERTIES COMPILE_OPTIONS "${flags};-fno-sanitize=all")
+target_compile_options(lockstep_preload PRIVATE -fno-sanitize=all)
 target_link_options(lockstep_preload PRIVATE -fno-sanitize=all LINKER:-z,now,-z,defs)
 target_link_libraries(lockstep_preload PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies(lockstep-library lockstep_preload)
