@@ -241,6 +241,12 @@ export class Call {
         throw error;
       });
       if (!clusterId || answer.clusterId === clusterId) keys.observe(answer);
+      // A key without an index would let a late repeat run twice, so the request waits for a node that responds.
+      if (answer.status >= 500 && keys.isStale(clusterId)) {
+        const error = new NetworkError(node, `status ${answer.status}`, false);
+        error.wasSent = false;
+        throw error;
+      }
     }
     return keys.make(clusterId);
   }

@@ -12,9 +12,11 @@ export class Keys {
   private observedAt = -Infinity;
 
   /** Takes a response from a node of the client's cluster. */
-  observe({ clusterId, headers }: Answer): void {
-    if (clusterId && clusterId !== this.clusterId) [this.clusterId, this.index] = [clusterId, undefined];
+  observe({ clusterId, headers, status }: Answer): void {
     const digits = headers.get("x-lockstep-index") ?? "";
+    // A refusal without an index does not show that the cluster reports none.
+    if (!digits && status >= 400) return;
+    if (clusterId && clusterId !== this.clusterId) [this.clusterId, this.index] = [clusterId, undefined];
     if (/^\d+$/.test(digits) && BigInt(digits) > (this.index ?? -1)) this.index = BigInt(digits);
     this.observedAt = performance.now();
   }

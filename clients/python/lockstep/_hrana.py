@@ -273,11 +273,11 @@ class Call:
 
         With `may_be_empty`, the server stores no key if the transaction has changed nothing.
         """
-        while self._cluster.keys.is_stale and not in_transaction:
+        while not in_transaction and self._has_stale_index():
             reply = self.attempt(format_request(None, [], closes=True), is_quick=True)
             if reply.code not in UNSETTLED_CODES:
                 break
-            if self._cluster.keys.is_stale and not self.backoff.wait():
+            if self._has_stale_index() and not self.backoff.wait():
                 return Reply("UNAVAILABLE", reply.message)
         key = self._make_key()
         is_in_doubt = False
@@ -375,7 +375,10 @@ class Call:
                     return reply
             if reply.code not in TRANSIENT_CODES or reply.reason == _KEY_EXPIRED or (
                     not self.backoff.wait()):
-                raise self._unknown(last)
+                raise self._unknown(last, reply)
+
+    def _has_stale_index(self) -> bool:
+        return self._cluster.keys.is_stale(self.cluster_id or self._cluster.identity.id)
 
     def _make_key(self) -> bytes:
         return self._cluster.keys.make(self.cluster_id or self._cluster.identity.id)
@@ -389,7 +392,7 @@ class Call:
         reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
         if reply.reason == _KEY_EXPIRED or (
                 reply.code and reply.code not in TRANSIENT_CODES | {_KEY_REUSED}):
-            raise self._unknown(failure)
+            raise self._unknown(failure, reply)
         return not reply.code
 
     def _settle(self, key: bytes) -> None:
@@ -402,9 +405,12 @@ class Call:
                     return
                 self.node = None
 
-    def _unknown(self, last: Reply) -> OutcomeUnknownError:
-        error = OutcomeUnknownError(
-            "the outcome of the commit is unknown: it may or may not take effect, so check the "
-            f"data before you repeat it. The last attempt failed with: {last.message}")
+    def _unknown(self, last: Reply, obstacle: Reply | None = None) -> OutcomeUnknownError:
+        message = ("the outcome of the commit is unknown: it may or may not take effect, so check "
+                   f"the data before you repeat it. The last attempt failed with: {last.message}")
+        if obstacle is not None:
+            message += (". The request that should settle the outcome failed with: "
+                        + obstacle.message)
+        error = OutcomeUnknownError(message)
         error.code = "OUTCOME_UNKNOWN"
         return error

@@ -19,21 +19,23 @@ class Keys:
 
     def __init__(self) -> None:
         self._indexes: dict[str, int] = {}  # By the cluster's ID. Release 0.4.0 reports none.
-        self._noted_at: float | None = None
+        self._noted_at: dict[str, float] = {}
 
-    @property
-    def is_stale(self) -> bool:
-        """The next commit should first ask for the index."""
-        return self._noted_at is None or monotonic() - self._noted_at > _INDEX_AGE_MAX
+    def is_stale(self, cluster_id: str) -> bool:
+        """The next commit should first ask for the index.
+
+        That includes the time in which another thread has noted an index, but not chosen a cluster.
+        """
+        noted_at = self._noted_at.get(cluster_id)
+        return noted_at is None or monotonic() - noted_at > _INDEX_AGE_MAX
 
     def note(self, response: Response) -> None:
         """Learns from a response of /v3/pipeline."""
-        index = response.header("x-lockstep-index")
+        index, cluster_id = response.header("x-lockstep-index"), response.cluster_id
         if index.isdecimal():
-            cluster_id = response.cluster_id
             self._indexes[cluster_id] = max(self._indexes.get(cluster_id, 0), int(index))
         if index or (response.status in (200, 301) and not response.parts):
-            self._noted_at = monotonic()
+            self._noted_at[cluster_id] = monotonic()
 
     def make(self, cluster_id: str) -> bytes:
         random, index = os.urandom(16).hex().encode(), self._indexes.get(cluster_id)

@@ -195,10 +195,10 @@ Reply Call::read(const Pipeline& request) {
 
 Reply Call::commit(const Pipeline& request, bool in_transaction) {
   is_shielded_ = in_transaction;
-  while (!in_transaction && cluster_.has_stale_index()) {
+  while (!in_transaction && cluster_.has_stale_index(cluster_id)) {
     const Reply reply = attempt_briefly(Pipeline(std::nullopt, {}, true));
     if (!reply.is_unsettled()) break;
-    if (cluster_.has_stale_index() && !wait()) return {"UNAVAILABLE", reply.message};
+    if (cluster_.has_stale_index(cluster_id) && !wait()) return {"UNAVAILABLE", reply.message};
   }
   const std::string key = cluster_.make_key(cluster_id);
   bool may_have_run = false;

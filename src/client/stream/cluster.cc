@@ -200,27 +200,33 @@ NodeReport Cluster::note_index(const Answer& answer) {
   NodeReport report{answer.status, header_of(answer, "x-lockstep-cluster-id"),
                     header_of(answer, "x-lockstep-alone") == "true"};
   const auto index = integer_of(header_of(answer, "x-lockstep-index"));
-  if (index) {
-    std::int64_t& highest = indexes_[report.cluster_id];
-    highest = std::max(highest, *index);
+  if (index || (knows_leader(report) && !header_of(answer, "content-type").contains("ndjson"))) {
+    NotedIndex& noted = indexes_[report.cluster_id];
+    noted = {.highest = std::max(noted.highest, index), .noted_at = platform_.now()};
   }
-  if (index || (knows_leader(report) && !header_of(answer, "content-type").contains("ndjson")))
-    index_noted_at_ = platform_.now();
   return report;
 }
 
-bool Cluster::has_stale_index() const {
+// Another thread's lookup may have noted an index before it has chosen a cluster. A key cannot use
+// that index yet.
+const Cluster::NotedIndex* Cluster::noted_index(const std::string& cluster_id) const {
+  const auto found = indexes_.find(cluster_id.empty() ? identity_.id() : cluster_id);
+  return found == indexes_.end() ? nullptr : &found->second;
+}
+
+bool Cluster::has_stale_index(const std::string& cluster_id) const {
   const SharedLock lock(platform_);
-  return !index_noted_at_ || platform_.now() - *index_noted_at_ > kIndexAgeMax;
+  const NotedIndex* const noted = noted_index(cluster_id);
+  return noted == nullptr || platform_.now() - noted->noted_at > kIndexAgeMax;
 }
 
 std::string Cluster::make_key(const std::string& cluster_id) const {
   const auto bits = platform_.random_bits();
   std::string key = hex_of(bits[0]) + hex_of(bits[1]);
   const SharedLock lock(platform_);
-  const auto found = indexes_.find(cluster_id.empty() ? identity_.id() : cluster_id);
-  if (found == indexes_.end() || LOCKSTEP_BUG(client_key_undated)) return key;
-  return "lockstep-after." + std::to_string(found->second) + '.' + key;
+  const NotedIndex* const noted = noted_index(cluster_id);
+  if (noted == nullptr || !noted->highest || LOCKSTEP_BUG(client_key_undated)) return key;
+  return "lockstep-after." + std::to_string(*noted->highest) + '.' + key;
 }
 
 }  // namespace lockstep::client

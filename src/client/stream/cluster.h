@@ -42,8 +42,8 @@ class Cluster {
 
   // Returns a new dated key (docs/reference/hrana.md).
   [[nodiscard]] std::string make_key(const std::string& cluster_id) const;
-  // The log index for keys is so old that the next commit should first ask for a newer one.
-  [[nodiscard]] bool has_stale_index() const;
+  // The log index for keys is missing or so old that the next commit should first ask for one.
+  [[nodiscard]] bool has_stale_index(const std::string& cluster_id) const;
 
  private:
   struct Member {
@@ -58,6 +58,10 @@ class Cluster {
     NodeReports own;
     NodeReports strangers;
   };
+  struct NotedIndex {
+    std::optional<std::int64_t> highest;  // Release 0.4.0 reports none.
+    TimePoint noted_at;
+  };
 
   // These release the lock while they wait. Threads that race can only cause a needless lookup.
   Status look_up(SharedLock& lock);
@@ -68,6 +72,7 @@ class Cluster {
   std::optional<NodeReport> ask_role(SharedLock& lock, std::size_t node);
 
   NodeReport note_index(const Answer& answer);
+  [[nodiscard]] const NotedIndex* noted_index(const std::string& cluster_id) const;
   void forget_skips();
 
   Platform& platform_;
@@ -79,8 +84,7 @@ class Cluster {
   int requests_left_ = 0;    // Until the next lookup.
   int interval_;
   bool needs_vote_;
-  std::map<std::string, std::int64_t> indexes_;  // By cluster ID. Release 0.4.0 reports none.
-  std::optional<TimePoint> index_noted_at_;
+  std::map<std::string, NotedIndex> indexes_;  // By cluster ID.
 };
 
 }  // namespace lockstep::client
