@@ -176,10 +176,13 @@ void StepServer::adopt(Guest& guest, Step& step) {
        (guest.transaction && guest.transaction->keys_were_reserved));
   if (step.continues == 0) adopted.reads_valid_at = step.seen;
   if (step.claim) adopted.claim = Claim{*step.claim};
+  // An owner that was cut off does not know that its transaction has lost the writer.
+  const bool has_kept_writer =
+      takeover_.is_active() && step.holds_writer && !has_changes_after(consensus_, step.seen);
   if (is_known) {
     adopted.claim = guest.transaction->claim;
     adopted.times_valid_at = guest.transaction->times_valid_at;
-  } else if (step.continues == 0 || (takeover_.is_active() && step.holds_writer)) {
+  } else if (step.continues == 0 || has_kept_writer) {
     adopted.times_valid_at = consensus_.core().last_index();
   }
   give_up_writer(guest);

@@ -108,6 +108,22 @@ TEST_F(Locking, a_time_does_not_go_back_in_the_first_repeat_or_the_second) {
   EXPECT_GT(run(open(), kReadStamp), other);
 }
 
+TEST_F(Locking, a_time_does_not_go_back_if_the_owner_has_missed_the_loss_of_the_writer) {
+  begin_streams();
+  owner_ = follower();
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN", kStamp}), "ok | ok");
+  isolate(owner_.value());
+  ASSERT_EQ(outcome(send(leader_, kStamp)), "ok");
+  const WallTime passed = world->machine(leader_).clock().wall();
+  world->network().heal(true);
+  replace_leader();
+  ASSERT_EQ(run(id, "COMMIT"), "ok");
+  const std::string as_stamp =
+      "strftime('%Y%j%H%M%f', " + std::to_string(passed.unix_ms) + " / 1000.0, 'unixepoch')";
+  EXPECT_EQ(run(open(), "SELECT v >= " + as_stamp + " FROM t WHERE k=1"), "1");
+}
+
 TEST_F(Locking, a_time_that_the_client_saw_stays_valid_until_data_is_committed) {
   begin_streams();
   const auto id = open();
