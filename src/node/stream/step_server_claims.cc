@@ -14,12 +14,19 @@
 namespace lockstep::node {
 namespace {
 
+// The cache can still have an entry that a snapshot has removed from the log.
+std::optional<Term> term_at(const Consensus& consensus, LogIndex at) {
+  if (const auto term = consensus.core().term_at(at)) return term;
+  const auto cached = consensus.cache().get(at, 1);
+  return cached ? std::optional(cached->front().term) : std::nullopt;
+}
+
 // A new leader gives the indexes of lost entries to its own, so the term counts too.
 bool is_fresh(const Consensus& consensus, const Ticket& ticket) {
   const raft::Core& core = consensus.core();
   const auto is_later = [&](LogIndex at) {
     if (at > ticket.index) return true;
-    return core.term_at(at).value_or(core.term()) > ticket.term &&
+    return term_at(consensus, at).value_or(core.term()) > ticket.term &&
            !LOCKSTEP_BUG(claim_freshness_ignores_term);
   };
   for (LogIndex at = core.last_index(); at > LogIndex{} && is_later(at);
@@ -108,7 +115,7 @@ bool StepServer::accept_claim(Guest& guest) {
   }
   Claim& claim = *guest.transaction->claim;
   claim.is_accepted = true;
-  claim.keeps_times = (consensus_.core().term_at(claim.ticket.index) == claim.ticket.term &&
+  claim.keeps_times = (term_at(consensus_, claim.ticket.index) == claim.ticket.term &&
                        is_fresh(consensus_, claim.ticket)) ||
                       LOCKSTEP_BUG(claim_times_not_rechecked);
   if (!claim.keeps_times) LOCKSTEP_DEFENCE(claim_loses_old_times);

@@ -272,6 +272,19 @@ TEST_F(Claims, a_claim_after_the_takeover_heads_the_queue) {
   EXPECT_FALSE(waiting->has_value());
 }
 
+TEST_F(Claims, a_claim_stays_fresh_if_a_snapshot_compacts_the_log_past_its_ticket) {
+  begin_cluster();
+  Connection old = open_transaction(leader_);
+  const Response first = pipeline(old, {execute(kTimeAndRandom)});
+  kill_leader();
+  world->machine(leader_).as_step([](node::Node& node) { node.snapshot(0, nullptr); });
+  const LogIndex ticket = node::decode_ticket(old.ticket).value().index;
+  ASSERT_TRUE(until([&] { return !core(leader_).term_at(ticket); }, seconds(10)));
+  Connection connection{.machine = a_};
+  ASSERT_EQ(claim(connection, old), "ok");
+  EXPECT_EQ(sql(connection, kTimeAndRandom, first.stamps.at(0)), first.results);
+}
+
 TEST_F(Claims, a_claim_is_stale_after_a_commit) {
   begin_cluster();
   const Connection old = open_transaction(leader_);
