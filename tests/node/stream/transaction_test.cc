@@ -159,6 +159,8 @@ TEST_F(Transaction, a_read_only_one_refuses_every_form_of_write) {
   ASSERT_EQ(run(id, "BEGIN TRANSACTION READONLY"), "ok");
   EXPECT_EQ(run(id, "WITH x AS (SELECT 1) DELETE FROM t"), refused);
   EXPECT_EQ(run(id, "DELETE FROM t"), refused);
+  EXPECT_EQ(run(id, "BEGIN IMMEDIATE"), refused);
+  EXPECT_EQ(run(id, "BEGIN EXCLUSIVE TRANSACTION"), refused);
   EXPECT_FALSE(streams().status().writer);
   EXPECT_EQ(run_all(id, {"COMMIT", "WITH x AS (SELECT 1) DELETE FROM t WHERE k=1"}), "ok | ok");
   EXPECT_EQ(values(), "b");

@@ -382,10 +382,10 @@ void Transcript::on_executed(Event event) {
   const bool violates_constraint = event.outcome.code == "SQLITE_CONSTRAINT";
   if (statement.sql.contains("TEMP") || statement.sql.contains("ATTACH"))
     has_own_connection_ = true;
-  const bool savepoint_takes_writer = !transaction.is_read_only || has_own_connection_;
+  const bool control_takes_writer = !transaction.is_read_only || has_own_connection_;
   if (role == Role::write
           ? !transaction.is_read_only
-          : role == Role::begin_immediate || (role >= Role::savepoint && savepoint_takes_writer))
+          : (role == Role::begin_immediate || role >= Role::savepoint) && control_takes_writer)
     has_writer_ = true;
   event.is_on_writer = has_writer_ || has_own_connection_;
   transaction.events.push_back(std::move(event));

@@ -86,7 +86,9 @@ void OwnedStream::dispatch() {
   if (handle_control()) return;
   const std::string word = sql::first_word(text);
   const bool writes = executes && (sql::is_writing_word(word) || sql::is_transaction_word(word));
-  if (transaction_.is_read_only() && writes && !sql::is_transaction_word(word))
+  // A BEGIN IMMEDIATE would fail on the writer too, but the transaction would then keep it.
+  if (transaction_.is_read_only() && writes &&
+      (!sql::is_transaction_word(word) || sql::write_lock_of(text) != sql::WriteLock::none))
     return reply(std::unexpected(write_in_read_only()));
   // The record begins with the settings at the first write, which its earlier reads must have had.
   const bool outdates_reads = executes && record_ && word == "pragma" &&
