@@ -201,7 +201,8 @@ void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluste
   violations_.judged("archive uploads in a loop");
   const Duration age = milliseconds(start.time.unix_ms - last.name.time.unix_ms);
   if (age < Duration::zero() || age + milliseconds(1) >= policy_.base_interval) return;
-  if (++writer.early_bases > early_bases_max_ || !excluded("one early base"))
+  writer.early_bases.insert(start.writer);
+  if (writer.early_bases.size() > early_bases_max_ || !excluded("one early base"))
     violations_.report(now, "archive uploads in a loop",
                        fmt::format("{} began another base {} ms after {}", machine.name(),
                                    age / milliseconds(1), to_string(last.name)));

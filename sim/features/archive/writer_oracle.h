@@ -83,7 +83,7 @@ class ArchiveWriterOracle {
     WallTime latest_wall;
     std::optional<std::int64_t> wall_offset_ms;
     bool has_wall_jumped = false;
-    unsigned early_bases = 0;
+    std::set<std::uint64_t> early_bases;  // Their `writer`, which a repeated upload keeps.
   };
   Writer& watch_clock(const Machine& machine);
   void note_commits(Cluster& cluster, const Machine& machine, LogIndex after,
