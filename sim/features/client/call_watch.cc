@@ -56,8 +56,12 @@ void CallWatch::note_response(const client::Request& request, const client::Answ
   const bool has_key = !header_in(request.headers, "Idempotency-Key").empty();
   if (has_key) call_.was_settled = answer.status == 200 && code.empty();
   if (has_key) call_.has_full_disk = code == "SQLITE_FULL";
-  call_.has_bare_replay |= header_in(answer.headers, "x-lockstep-replayed") == "true" &&
-                           answer.body.starts_with(R"({"baton":null)");
+  if (header_in(answer.headers, "x-lockstep-replayed") == "true" &&
+      answer.body.starts_with(R"({"baton":null)")) {
+    call_.has_bare_replay = true;
+    // If the client has sent the request only once, its node has lost the owner's response.
+    ++troubles_;
+  }
   call_.has_other_cluster |= code == "WRONG_CLUSTER";
   call_.has_expired_key |= header_in(answer.headers, "x-lockstep-reason") == "key-expired";
   if (call_.first_trouble) note_calm(has_key);
