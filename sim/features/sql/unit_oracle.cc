@@ -43,6 +43,15 @@ bool has_error(const sql::CommandResult& result, std::string_view text = "") {
          });
 }
 
+bool changes_schema(const Unit& unit) {
+  const auto is_ddl = [](const hrana::Statement& each) {
+    return each.sql.contains("CREATE ") || each.sql.contains("DROP ") ||
+           each.sql.contains("ALTER ");
+  };
+  return unit.request ? std::ranges::any_of(unit.request->texts, is_ddl)
+                      : std::ranges::any_of(unit.steps, is_ddl, &UnitStep::statement);
+}
+
 std::string statements_of(const Unit& unit) {
   std::string text = unit.request ? unit.request->target() + " " : "";
   for (const hrana::Statement& each : unit.request ? unit.request->texts : unit.setup)
@@ -382,10 +391,12 @@ class UnitOracle {
           (role == hrana::Role::read || role == hrana::Role::begin ||
            role == hrana::Role::begin_read_only))
         ++on_snapshot;
-      // No lost commit can explain a refusal to write. But with query_only, earlier steps may have
-      // run on the writer, and the refusal does not wait for the commits that they have seen.
+      // No lost commit can explain a refusal to write. But with query_only, the refusal comes from
+      // the writer, and waits neither for the commit of its schema nor for those that earlier steps
+      // have seen.
       const bool is_refused =
-          step.seen->code == "SQLITE_READONLY" && (follows_snapshot_reads || !is_query_only(unit));
+          step.seen->code == "SQLITE_READONLY" &&
+          (!is_query_only(unit) || (follows_snapshot_reads && !may_see_uncommitted_schema(step)));
       if (step.seen->code == "SQLITE_CONSTRAINT" || is_refused) confirmed = i + 1;
     }
     // The results of a transaction that does not commit may include rows of a write that a leader
@@ -393,6 +404,12 @@ class UnitOracle {
     static_assert(excluded("results of write transactions that do not commit"));
     for (const std::size_t count : {on_snapshot, confirmed})
       if (count > 0) judge_steps(unit, count, count > on_snapshot);
+  }
+
+  [[nodiscard]] bool may_see_uncommitted_schema(const UnitStep& step) const {
+    return std::ranges::any_of(units_, [&](const Unit& other) {
+      return other.began <= step.newest && other.newest > step.newest && changes_schema(other);
+    });
   }
 
   void judge_steps(const Unit& unit, std::size_t count, bool is_on_writer) {
