@@ -54,7 +54,7 @@ class AdminClient::Run {
     world.on_step.listen([this](const Machine& machine) { watch(machine); });
     world.on_request.listen([this](std::size_t, const api::Request& request) { arrive(request); });
     world.on_sent.listen([this](const Machine& machine, const wire::Frame& frame, Promise) {
-      watch_images(watched_[machine.number()], frame);
+      watch_images(machine, frame);
     });
     world.on_open.listen(
         [this](const Machine& machine) { watched_[machine.number()].log_held_from = kNotHeld; });
@@ -122,13 +122,17 @@ class AdminClient::Run {
     std::uint64_t openings = 0;
   };
 
-  // A node keeps the log behind an image that it has offered, and compacts none while it installs
-  // one.
-  static void watch_images(Watched& watched, const wire::Frame& frame) {
+  // A node keeps the log behind an image that it has offered, or has prepared and found too old. It
+  // compacts none while it installs one.
+  void watch_images(const Machine& machine, const wire::Frame& frame) {
+    Watched& watched = watched_[machine.number()];
     if (std::holds_alternative<wire::ImageAsk>(frame.body)) watched.log_held_from = {};
     const auto* const reply = std::get_if<wire::ImageReply>(&frame.body);
     if (reply != nullptr && reply->kind == wire::ImageReply::Kind::head)
       watched.log_held_from = std::min(watched.log_held_from, reply->head.at.index);
+    if (reply != nullptr && reply->text.contains("older than the requested index"))
+      watched.log_held_from =
+          std::min(watched.log_held_from, machine.node().core().first_index().prev());
   }
 
   void watch(const Machine& machine) {
