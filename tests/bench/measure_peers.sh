@@ -242,7 +242,7 @@ publish() {
   stop_all
   wait "$printer"
   echo
-  [[ -z $update_page ]] || grep -vE "^\| (The (Raft thread|writer)'s|64 readers of an? (event|document)) " "$table" |
+  [[ -z $update_page ]] || grep -vE "^\| The (Raft thread|writer)'s " "$table" |
     sed -i -e "/^<!-- $1 -->\$/,/^<!-- end -->\$/{//!d}" -e "/^<!-- $1 -->\$/r /dev/stdin" docs/testing/benchmarks.md
 }
 
