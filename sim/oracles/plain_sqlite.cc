@@ -247,6 +247,9 @@ sql::StatementResult PlainSqlite::State::collect(sqlite3_stmt* statement, bool s
 }
 
 void PlainSqlite::State::reset_schema() {
+  // The reset gives an FTS5 table a second instance. Unless the first has flushed, as it does at a
+  // savepoint, its outdated totals replace those of the second at the commit.
+  if (in_transaction()) must_keep_counters("SAVEPOINT before_reset; RELEASE before_reset");
   must("PRAGMA writable_schema=RESET; SELECT 1 FROM sqlite_schema LIMIT 0");
   was_reset_in_transaction = was_reset_in_transaction || in_transaction();
 }
