@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(lockstep VERSION 0.7.0 LANGUAGES C CXX)
+project(lockstep VERSION 0.8.0 LANGUAGES C CXX)
 # The version that the programs report. A release drops the suffix.
 set(LOCKSTEP_VERSION ${PROJECT_VERSION}-dev)
 

@@ -36,7 +36,7 @@ __all__ = [
     "register_converter", "retry", "run_transaction", "sqlite_version", "sqlite_version_info",
     "threadsafety"]
 
-__version__ = "0.7.0.dev0"
+__version__ = "0.8.0.dev0"
 
 apilevel = "2.0"
 paramstyle = "qmark"
