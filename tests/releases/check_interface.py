@@ -21,6 +21,8 @@ from observe_features import observe_features  # noqa: E402
 from observe_headers import ORIGIN, observe_headers  # noqa: E402
 from observe_http import observe_http  # noqa: E402
 from observe_library import observe_library, older_sqlite  # noqa: E402
+from observe_outcomes import observe_outcomes  # noqa: E402
+from observe_path import observe_path  # noqa: E402
 from observe_recovery import SEALED_FLAGS, observe_recovery, write_sealed_files  # noqa: E402
 from observe_sql import observe_functions, observe_transactions  # noqa: E402
 from observe_values import observe_values  # noqa: E402
@@ -55,6 +57,9 @@ def observe(binaries, skipped):
         with running(binaries, scratch, {"plain-node": []}) as (node,):
             observe_values(node, scratch, lists)
             observe_library(node, scratch, lists)
+        with running(binaries, scratch, {"empty-node": []}) as (node,):
+            observe_outcomes(node, lists)
+            observe_path(node, scratch, lists)
     observe_simulator_control(binaries, lists)
     return lists
 

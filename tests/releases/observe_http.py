@@ -44,6 +44,7 @@ REQUESTS = [
         "calls", "time", "writer", "idle", "rows", "full_scans", "scan_steps", "pages", "conflicts",
         "nonsense"]),
     ("DELETE", "/top", None), ("DELETE", "/top?noleader", None), ("GET", "/v1", None),
+    ("GET", "/db/backup?plain", None),
 ]
 OWN_LISTS = {"/status": "status-keys", "/debug/vars": "debug-vars-keys"}
 # The values of these labels do not depend on what the node has done, so they are listed too.

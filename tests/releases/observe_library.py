@@ -27,7 +27,7 @@ USERS = [{"username": "all", "password": PASSWORD,
 TLS_FLAGS = ["-auth", "users.json", "-http-cert", "library-tls/node.pem", "-http-key",
              "library-tls/node.key", "-http-ca-cert", "library-tls/ca.pem", "-http-verify-client"]
 OPTIONS = ["fk", "fk=on", "_fk=1", "foreign_keys=true", "foreign_keys=off", "tls=off",
-           "timeout=20s&node_timeout=9500ms", "unknown=1"]
+           "timeout=20s&node_timeout=9500ms", "prefer_first=on", "unknown=1"]
 
 
 def guest(addresses, *steps, path="app.db"):

@@ -24,6 +24,13 @@ SCRIPTS = [
         "CREATE TABLE words(v);\n.import password.txt words --no-header\nSELECT * FROM words;"]),
     "PRAGMA foreign_keys = ON; BEGIN; UPDATE shown SET r = 4; COMMIT;",
     "BEGIN; DELETE FROM shown;",
+    *(f".quiet on\n.mode csv\n{script}" for script in [
+        "# a comment\nUPDATE shown SET r = 5\ngo\nSELECT sum(r) FROM shown\n/\n"
+        ".import password.txt words --no-header --csv\nSELECT count(*) FROM words;",
+        "BEGIN;\n.output export.sql\n.headers off\n"
+        "SELECT 'SELECT ' || count(*) || ' AS exported;' FROM words;\n.output stdout\n"
+        "DELETE FROM words;\nCOMMIT;\n.read export.sql"]),
+    ".backup --plain plain-copy.sqlite", ".backup --no-such-option",
 ]
 TYPED = ("CREATE TABLE typed(id INTEGER PRIMARY KEY, yes BOOLEAN DEFAULT 1, "
          "day DATE DEFAULT '2026-01-02')")

@@ -136,7 +136,8 @@ func main() {
 	for _, option := range strings.Fields(`user=app&password=secret tls=off timeout=5s node_timeout=1500ms txlock=deferred
 		txlock=immediate _txlock=exclusive loc=UTC _loc=auto foreign_keys=on fk=1 _fk=true automatic_index=off case_sensitive_like=on
 		count_changes=off full_column_names=off ignore_check_constraints=off legacy_alter_table=off query_only=on recursive_triggers=on
-		reverse_unordered_selects=off short_column_names=on trusted_schema=off read_level=session read_level=linearizable unknown=1`) {
+		reverse_unordered_selects=off short_column_names=on trusted_schema=off read_level=session read_level=linearizable
+		prefer_first=on unknown=1`) {
 		names = append(names, node+"?"+option)
 	}
 	for _, dsn := range names {

@@ -112,6 +112,8 @@ def python():
     for level in "session", "linearizable", "nonsense":
         attempt(f"read_level={level}",
                 lambda: lockstep.connect(NODE, read_level=level).execute("SELECT 1").fetchall())
+    attempt("prefer_first=True",
+            lambda: lockstep.connect(NODE, prefer_first=True).execute("SELECT 1").fetchall())
     connection = lockstep.connect(NODE, isolation_level=None)
     cursor = connection.execute("CREATE TABLE IF NOT EXISTS for_python(id INTEGER PRIMARY KEY)")
     for name, thing in (("Connection", connection), ("Cursor", cursor)):
@@ -177,7 +179,7 @@ def sqlalchemy():
     options = ["tls=false", "timeout=5", "node_timeout=1.5", "detect_types=1",
                "check_same_thread=false", "isolation_level=IMMEDIATE", "isolation_level=EXCLUSIVE",
                "isolation_level=READ_COMMITTED", "foreign_keys=on", "foreign_keys=off",
-               "read_level=session", "unknown=1"]
+               "read_level=session", "prefer_first=on", "unknown=1"]
     for url in (f"lockstep://{NODE}/", f"sqlite+lockstep://{NODE}",
                 f"lockstep://app:secret@{HOST},{HOST}:{PORT}/", f"lockstep://[{NODE},{NODE}]/",
                 f"lockstep:///?host={NODE}&host={NODE}",
@@ -215,7 +217,7 @@ def django():
                ("init_command", "PRAGMA recursive_triggers = ON; PRAGMA journal_mode = WAL"),
                *(("transaction_mode", mode) for mode in ("DEFERRED", "IMMEDIATE", "EXCLUSIVE")),
                ("cached_statements", 5), ("check_same_thread", False), ("isolation_level", None),
-               ("uri", True), ("read_level", "session"), ("unknown", 1)]
+               ("uri", True), ("read_level", "session"), ("prefer_first", True), ("unknown", 1)]
     used = [{"HOST": NODE}, {"HOST": f"{HOST},{HOST}", "PORT": PORT}, {"HOST": [NODE]},
             {"HOST": NODE, "NAME": "ignored", "USER": "app", "PASSWORD": "secret"},
             *({"HOST": NODE, "OPTIONS": {name: value}} for name, value in options)]
