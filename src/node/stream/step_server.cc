@@ -11,7 +11,6 @@
 #include "node/stream/step_server_guest.h"
 #include "sql/idempotency/stored_outcomes.h"
 #include "sql/stream/transaction_control.h"
-#include "wire/page_entry.h"
 
 namespace lockstep::node {
 namespace {
@@ -41,21 +40,7 @@ bool is_commit_command(const Blob& command) {
   return sql::transaction_control_of(sql_of(command)) == sql::TransactionControl::commit;
 }
 
-bool has_changes_after(const Consensus& consensus, LogIndex index) {
-  for (LogIndex at = index.next(); at <= consensus.core().last_index(); at = at.next())
-    if (may_change_pages(consensus, at)) return true;
-  return false;
-}
-
 }  // namespace
-
-bool may_change_pages(const Consensus& consensus, LogIndex at) {
-  const auto entries = consensus.cache().get(at, 1);
-  if (!entries) return true;
-  if (entries->front().kind != raft::EntryKind::pages) return false;
-  const auto pages = wire::decode_page_entry(entries->front().payload.view());
-  return !pages || !pages->changes.empty();
-}
 
 // A client's key comes from an HTTP header, so it has no line break.
 std::string fence_key(StreamId stream) {
@@ -73,6 +58,7 @@ StepServer::StepServer(env::Env env, StreamOptions options, const raft::Options&
       gate_(gate),
       aborted_(std::move(aborted)),
       takeover_(raft),
+      changes_(consensus),
       sweeper_(env, kGuestSweepInterval, [this] { sweep(); }),
       row_waker_(env, kGuestSweepInterval, [this] { wake_row_waiters(); }) {}
 
@@ -178,7 +164,7 @@ void StepServer::adopt(Guest& guest, Step& step) {
   if (step.claim) adopted.claim = Claim{*step.claim};
   // An owner that was cut off does not know that its transaction has lost the writer.
   const bool has_kept_writer =
-      takeover_.is_active() && step.holds_writer && !has_changes_after(consensus_, step.seen);
+      takeover_.is_active() && step.holds_writer && !changes_.has_any_after(step.seen);
   if (is_known) {
     adopted.claim = guest.transaction->claim;
     adopted.times_valid_at = guest.transaction->times_valid_at;
@@ -212,9 +198,10 @@ void StepServer::acquire(Guest& guest, bool goes_first) {
   auto claim = std::make_shared<WriterHold>();
   claim->granted = life_.guard([this, &guest] { on_granted(guest); });
   claim->wanted = life_.guard([this, &guest] { yield_if_wanted(guest); });
-  if (options_.observer)
-    claim->proposed = life_.guard(
-        [this, &guest](raft::Position at) { options_.observer(at, guest.hold->observed); });
+  claim->proposed = life_.guard([this, &guest](raft::Position at) {
+    if (guest.hold->stores_only_key) changes_.note_key_only(at.index);
+    if (options_.observer) options_.observer(at, guest.hold->observed);
+  });
   auto ended = [this, &guest](Result<Answer> answer) {
     // The next write starts before on_hold_ended(), and must not skip a cancelled one's rowids.
     if (!answer && answer.error().code == Errc::invalid && guest.transaction &&
@@ -325,7 +312,7 @@ void StepServer::prepare_repeat(Guest& guest, sql::StreamWork& work) {
   if (!transaction.is_locking || LOCKSTEP_BUG(locking_repeat_keeps_clock)) return;
   // The record keeps its old times, so every later repeat needs the current clock too.
   if (transaction.times_valid_at && !guest.hold->is_resumed &&
-      has_changes_after(consensus_, *transaction.times_valid_at))
+      changes_.has_any_after(*transaction.times_valid_at))
     transaction.times_valid_at.reset();
   if (transaction.times_valid_at) return;
   for (sql::RecordedStatement& statement : record.statements)

@@ -25,6 +25,7 @@
 #include "node/common/stream_options.h"
 #include "node/common/ticker.h"
 #include "node/stream/conflict_log.h"
+#include "node/stream/data_changes.h"
 #include "node/stream/step.h"
 #include "node/stream/takeover.h"
 #include "node/write/proposer.h"
@@ -174,6 +175,7 @@ class StepServer {
   std::map<std::uint64_t, TimePoint> heard_;  // When each owner last sent anything.
   std::set<std::uint64_t> reporters_;  // The owners that have sent a step or a list in this term.
   Takeover takeover_;
+  DataChanges changes_;
   std::optional<StreamId> frozen_;
   std::vector<StreamId> collected_;    // Their steps wait for the end of the takeover.
   std::vector<StreamId> row_waiters_;  // Their steps wait for a row. The oldest is first.

@@ -22,7 +22,7 @@ std::optional<Term> term_at(const Consensus& consensus, LogIndex at) {
 }
 
 // A new leader gives the indexes of lost entries to its own, so the term counts too.
-bool is_fresh(const Consensus& consensus, const Ticket& ticket) {
+bool is_fresh(const Consensus& consensus, const DataChanges& changes, const Ticket& ticket) {
   const raft::Core& core = consensus.core();
   const auto is_later = [&](LogIndex at) {
     if (at > ticket.index) return true;
@@ -31,7 +31,7 @@ bool is_fresh(const Consensus& consensus, const Ticket& ticket) {
   };
   for (LogIndex at = core.last_index(); at > LogIndex{} && is_later(at);
        at = LogIndex{at.value - 1})
-    if (may_change_pages(consensus, at)) return false;
+    if (changes.may_be_in(at)) return false;
   return true;
 }
 
@@ -92,8 +92,9 @@ ClaimResult StepServer::judge_old_stream(const Guest& guest, bool has_writer) co
 
 void StepServer::queue_claim(Guest& guest) {
   Claim& claim = *guest.transaction->claim;
-  const ClaimResult result =
-      is_fresh(consensus_, claim.ticket) ? judge_old_stream(guest, false) : ClaimResult::stale;
+  const ClaimResult result = is_fresh(consensus_, changes_, claim.ticket)
+                                 ? judge_old_stream(guest, false)
+                                 : ClaimResult::stale;
   if (result != ClaimResult::accepted) {
     refuse_claim(guest, result);
     return reply(guest, failed_step(*guest.failure));
@@ -116,7 +117,7 @@ bool StepServer::accept_claim(Guest& guest) {
   Claim& claim = *guest.transaction->claim;
   claim.is_accepted = true;
   claim.keeps_times = (term_at(consensus_, claim.ticket.index) == claim.ticket.term &&
-                       is_fresh(consensus_, claim.ticket)) ||
+                       is_fresh(consensus_, changes_, claim.ticket)) ||
                       LOCKSTEP_BUG(claim_times_not_rechecked);
   if (!claim.keeps_times) LOCKSTEP_DEFENCE(claim_loses_old_times);
   ++claims_.at(std::to_underlying(ClaimResult::accepted));

@@ -60,6 +60,7 @@ struct StepServer::Guest {
     bool is_confirmed = false;  // Everything that it can see of other writes is committed.
     // The takeover has queued it, and the holds before it only redo the commits that preceded it.
     bool is_resumed = false;
+    bool stores_only_key = false;  // Its entry has an idempotency key or a fence, and nothing else.
     std::vector<sql::ObservedStatement> observed = {};
   };
   // The step has changed a row of another transaction, and was undone.
@@ -121,9 +122,6 @@ struct StepServer::Guest {
 
 // Raises `highest` to the highest rowid of each table in `keys`.
 void keep_highest(sql::GeneratedKeys& highest, const sql::GeneratedKeys& keys);
-
-// An entry that is no longer in memory is taken to have changed the database.
-[[nodiscard]] bool may_change_pages(const Consensus& consensus, LogIndex at);
 
 // The key that keeps a stream from committing with any other key.
 [[nodiscard]] std::string fence_key(StreamId stream);

@@ -127,6 +127,7 @@ void StepServer::on_progress(Guest& guest, sql::StreamProgress progress) {
   for (StepReply::Details& details : reply.details)
     if (details.description && !running.terms.options.origins) details.description->origins.clear();
   if (hold.commits) {
+    hold.stores_only_key = progress.is_empty_commit || running.step.is_lookup();
     if (running.terms.attempt) hold.claim->receipt = receipt_for(*running.terms.attempt, reply);
     return;
   }

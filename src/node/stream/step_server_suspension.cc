@@ -309,6 +309,7 @@ void StepServer::status_changed() {
   takeover_.end();
   awaits_commit_until_ = {};
   reporters_.clear();
+  changes_.forget_keys();
   for (const StreamId id : std::exchange(collected_, {}))
     reply(*guests_.at(id), step_to_retry("the leader has changed"));
   // The proposer ends the holds.

@@ -168,10 +168,11 @@ Result<StreamProgress> BatchExecutor::run_stream(const StreamWork& work, LogInde
   if (work.wants_schema_version) TRY(session_->note_schema_version(progress));
   const std::optional<CommandResult> outcomes =
       is_rolled_back ? std::nullopt : outcomes_of_request(work, progress);
-  if (outcomes && work.may_commit_empty) {
+  if (outcomes && !has_changes()) {
     TRY_ASSIGN(const bool has_objects, session_->has_private_objects());
-    progress.is_empty_commit = !has_objects && !work.state.has_connection && !has_changes();
-    if (progress.is_empty_commit) return end_stream(std::move(progress), StreamEnd::undo);
+    progress.is_empty_commit = !has_objects && !work.state.has_connection;
+    if (progress.is_empty_commit && work.may_commit_empty)
+      return end_stream(std::move(progress), StreamEnd::undo);
   }
   if (outcomes) {
     // The key is still unknown, but it may find no room.

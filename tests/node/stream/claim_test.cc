@@ -454,6 +454,75 @@ TEST_F(Claims, a_claim_loses_its_times_if_a_commit_passes_it) {
   expect_current(sql(connection, kSeconds, kOldStamp));
 }
 
+// The leader dies after the empty commit of a poll has released the writer, and before it responds.
+TEST_F(Claims, a_claim_keeps_its_times_behind_the_second_commit_of_a_poll) {
+  begin_cluster();
+  Connection poll{.machine = leader_, .options = "claims, empty-commit"};
+  ASSERT_EQ(sql(poll, kBegin), "ok");
+  isolate(leader_);
+  const Asked committing = post(poll, {execute("COMMIT")}, {.key = "poll"});
+  Connection old = open_transaction(leader_);
+  const Response first = pipeline(old, {execute(kTimeAndRandom)});
+  ASSERT_FALSE(committing->has_value());
+  kill_leader();
+
+  Connection second_poll{.machine = a_};
+  ASSERT_EQ(claim(second_poll, poll), "ok");
+  Connection connection{.machine = b_};
+  const Asked claiming = post_claim(connection, old);
+  let_arrive();
+  ASSERT_EQ(pipeline(second_poll, {execute("COMMIT")}, {.key = "poll"}).results, "ok");
+  ASSERT_EQ(query("SELECT count(*) > 0 FROM sqlite_lockstep_keys"), "1");
+  ASSERT_EQ(await(connection, claiming).results, "ok");
+  EXPECT_EQ(sql(connection, kTimeAndRandom, first.stamps.at(0)), first.results);
+}
+
+TEST_F(Claims, a_claim_stays_fresh_after_entries_that_store_only_a_key_or_a_fence) {
+  begin_cluster();
+  Connection lost{.machine = leader_};
+  ASSERT_EQ(sql(lost, "BEGIN"), "ok");
+  Connection old = open_transaction(leader_);
+  const Response first = pipeline(old, {execute(kTimeAndRandom)});
+  kill_leader();
+  lost.machine = a_;
+  ASSERT_EQ(pipeline(lost, {execute("COMMIT")}, {.key = "lost"}).results, "400 STREAM_EXPIRED");
+  Connection poll{.machine = b_};
+  ASSERT_EQ(sql(poll, kBegin), "ok");
+  ASSERT_EQ(pipeline(poll, {execute("COMMIT")}, {.key = "poll"}).results, "ok");
+  ASSERT_EQ(query("SELECT count(*) >= 2 FROM sqlite_lockstep_keys"), "1");
+
+  Connection connection{.machine = a_};
+  ASSERT_EQ(claim(connection, old), "ok");
+  EXPECT_EQ(sql(connection, kTimeAndRandom, first.stamps.at(0)), first.results);
+}
+
+TEST_F(Claims, a_claim_is_stale_after_a_commit_with_a_key_and_a_change) {
+  for (const char* change : {kAdd, "CREATE TABLE later(x)"}) {
+    begin_cluster();
+    const Connection old = open_transaction(leader_);
+    kill_leader();
+    Connection other{.machine = b_};
+    pipeline(other, {execute(kBegin), execute(change)});
+    ASSERT_EQ(pipeline(other, {execute("COMMIT")}, {.key = "k"}).results, "ok");
+    EXPECT_EQ(decide(a_, old), "stale") << change;
+  }
+}
+
+TEST_F(Claims, the_leader_repeats_with_the_old_time_after_an_entry_that_stores_only_a_key) {
+  begin_cluster();
+  Connection connection = open_transaction(a_);
+  const std::string time =
+      sql(connection, "UPDATE t SET v=strftime('%H:%M:%f','now') WHERE k=3 RETURNING v");
+  world->pause(a_, seconds(2));
+  Connection poll{.machine = leader_};
+  ASSERT_EQ(sql(poll, kBegin), "ok");
+  ASSERT_EQ(pipeline(poll, {execute("COMMIT")}, {.key = "poll"}).results, "ok");
+  ASSERT_EQ(status_of(leader_).suspensions.silent_owner, 1U);
+  world->run_for(seconds(2));
+  EXPECT_EQ(sql(connection, "COMMIT"), "ok");
+  EXPECT_EQ(query("SELECT v FROM t WHERE k=3"), time);
+}
+
 TEST_F(Claims, keys_and_the_change_feed_keep_the_leaders_clock) {
   for (const std::string key : {"", "k"}) {
     for (const bool commits_alone : {false, true}) {
