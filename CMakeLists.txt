@@ -211,16 +211,14 @@ endif()
 file(GLOB client_sources CONFIGURE_DEPENDS src/client/*.cc)
 add_library(lockstep_client STATIC ${client_sources})
 target_link_libraries(lockstep_client PUBLIC lockstep_base lockstep_tls)
-# The client of Hrana streams, with failover.
+# The client of Hrana streams, with failover, and the code that maps a program's paths to clusters.
 file(GLOB stream_sources CONFIGURE_DEPENDS src/client/stream/*.cc)
-add_library(lockstep_stream STATIC ${stream_sources})
+file(GLOB path_sources CONFIGURE_DEPENDS src/client/paths/*.cc)
+add_library(lockstep_stream STATIC ${stream_sources} ${path_sources})
 lockstep_batch_by_folder(lockstep_stream)
 target_link_libraries(lockstep_stream PUBLIC lockstep_client Boost::json Threads::Threads)
-# The simulator runs that client with injected bugs, and without the files that map a program's paths to clusters.
-set(simulated_stream_sources ${stream_sources})
-list(FILTER simulated_stream_sources EXCLUDE REGEX "/(address_list|[a-z_]*(marker|path|tables)[a-z_]*)\\.cc$")
-add_library(lockstep_stream_sim STATIC EXCLUDE_FROM_ALL ${simulated_stream_sources}
-            ${CMAKE_SOURCE_DIR}/src/client/descriptor.cc)
+# The simulator runs that client with injected bugs.
+add_library(lockstep_stream_sim STATIC EXCLUDE_FROM_ALL ${stream_sources} ${CMAKE_SOURCE_DIR}/src/client/descriptor.cc)
 lockstep_batch_by_folder(lockstep_stream_sim)
 # lockstep-chaos links both libraries that have this file, so it must be an object of its own in each.
 set_source_files_properties(src/client/descriptor.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "base/utf8.h"
-#include "client/stream/database_paths.h"
+#include "client/paths/database_paths.h"
 #include "clients/c/sql_text.h"
 
 namespace client = lockstep::client;

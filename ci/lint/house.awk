@@ -94,9 +94,9 @@ function enter_file(   parts) {
     report("floors", top "/" room " is not a known module. Give it a layer in ci/lint/house.awk")
   # A program's main, the sweep over many processes, files, sim/apptest/serve/ and the talk to foreign judges are of this world;
   # everything else in sim/ is of the simulated one.
-  # The simulator also runs the stream client, except the files that read the environment and local files.
+  # The simulator also runs the stream client, except the file that keeps rows on the local disk.
   pure = is_cpp && ((top == "src" && floor[room] < 6) ||
-                    (FILENAME ~ /^src\/client\/stream\// && FILENAME !~ /\/(database_paths|marker|spool)\.cc$/) ||
+                    (FILENAME ~ /^src\/client\/stream\// && FILENAME !~ /\/spool\.cc$/) ||
                     (top == "sim" && FILENAME !~ /^sim\/apptest\/serve\// && FILENAME !~ /_main\.cc$|^sim\/cli\/(sweep|histories|output_files|record\/record_file)\.cc$|^sim\/check\/foreign\.cc$/))
   lock_table = room == "sql" && FILENAME ~ /(shm|_locks)[^\/]*$/
   check_opening()

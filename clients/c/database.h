@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "client/paths/database_paths.h"
 #include "client/stream/cluster.h"
-#include "client/stream/database_paths.h"
 #include "client/stream/statement_cache.h"
 
 namespace lockstep::library {

@@ -32,7 +32,7 @@ set(base_sources base64.cc check.cc duration.cc hash.cc host_port.cc outcome.cc 
     text/sql_tokens.cc utf8.cc)
 list(TRANSFORM base_sources PREPEND ${CMAKE_SOURCE_DIR}/src/base/)
 add_library(lockstep_library_client STATIC EXCLUDE_FROM_ALL ${base_sources} ${tls_sources} ${client_sources}
-            ${stream_sources} ${CMAKE_SOURCE_DIR}/clients/c/boost_json.cc)
+            ${stream_sources} ${path_sources} ${CMAKE_SOURCE_DIR}/clients/c/boost_json.cc)
 lockstep_batch_by_folder(lockstep_library_client)
 target_compile_options(lockstep_library_client PRIVATE -fvisibility=hidden -ffunction-sections)
 target_include_directories(lockstep_library_client PUBLIC ${CMAKE_SOURCE_DIR}/src)

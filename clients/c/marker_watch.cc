@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/text/json_string.h"
-#include "client/stream/path_names.h"
+#include "client/paths/path_names.h"
 #include "process.h"
 
 namespace lockstep::library {

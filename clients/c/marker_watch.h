@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "client/stream/missing_marker.h"
+#include "client/paths/missing_marker.h"
 #include "database.h"
 #include "errors.h"
 

@@ -25,7 +25,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-#include "client/stream/marker_format.h"
+#include "client/paths/marker_format.h"
 
 #define FUNCTIONS(X)                                                                               \
   X(open)                                                                                          \

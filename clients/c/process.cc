@@ -9,9 +9,9 @@
 #include <map>
 #include <optional>
 
+#include "client/paths/database_paths.h"
+#include "client/paths/path_directory.h"
 #include "client/platform.h"
-#include "client/stream/database_paths.h"
-#include "client/stream/path_directory.h"
 
 namespace lockstep::library {
 namespace {

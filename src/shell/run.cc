@@ -11,9 +11,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/stream/database_paths.h"
-#include "client/stream/path_directory.h"
-#include "client/stream/path_names.h"
+#include "client/paths/database_paths.h"
+#include "client/paths/path_directory.h"
+#include "client/paths/path_names.h"
 #include "shell/run_environment.h"
 #include "shell/run_marker.h"
 #include "shell/util/text.h"

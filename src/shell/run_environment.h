@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "client/stream/database_paths.h"
+#include "client/paths/database_paths.h"
 
 namespace lockstep::shell {
 

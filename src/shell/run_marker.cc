@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "client/stream/missing_marker.h"
+#include "client/paths/missing_marker.h"
 
 namespace lockstep::shell {
 namespace {

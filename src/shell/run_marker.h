@@ -3,8 +3,8 @@
 #pragma once
 
 #include "base/result.h"
-#include "client/stream/cluster_tables.h"
-#include "client/stream/database_paths.h"
+#include "client/paths/cluster_tables.h"
+#include "client/paths/database_paths.h"
 
 namespace lockstep::shell {
 

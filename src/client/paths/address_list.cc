@@ -1,4 +1,4 @@
-#include "client/stream/address_list.h"
+#include "client/paths/address_list.h"
 
 #include <unistd.h>
 

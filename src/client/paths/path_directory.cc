@@ -1,4 +1,4 @@
-#include "client/stream/path_directory.h"
+#include "client/paths/path_directory.h"
 
 #include <dirent.h>
 #include <fcntl.h>
@@ -10,8 +10,8 @@
 #include <memory>
 #include <string_view>
 
-#include "client/stream/marker.h"
-#include "client/stream/marker_format.h"
+#include "client/paths/marker.h"
+#include "client/paths/marker_format.h"
 
 namespace lockstep::client {
 namespace {

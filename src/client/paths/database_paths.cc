@@ -1,4 +1,4 @@
-#include "client/stream/database_paths.h"
+#include "client/paths/database_paths.h"
 
 #include <fnmatch.h>
 
@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <utility>
 
-#include "client/stream/path_names.h"
+#include "client/paths/path_names.h"
 
 namespace lockstep::client {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/stream/cluster_tables.h"
+#include "client/paths/cluster_tables.h"
 
 #include <utility>
 #include <vector>

@@ -1,4 +1,4 @@
-#include "client/stream/marker.h"
+#include "client/paths/marker.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -15,9 +15,9 @@
 #include <utility>
 
 #include "base/duration.h"
+#include "client/paths/marker_format.h"
+#include "client/paths/path_names.h"
 #include "client/stream/backoff.h"
-#include "client/stream/marker_format.h"
-#include "client/stream/path_names.h"
 
 namespace lockstep::client {
 namespace {

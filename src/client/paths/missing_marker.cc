@@ -1,4 +1,4 @@
-#include "client/stream/missing_marker.h"
+#include "client/paths/missing_marker.h"
 
 #include <optional>
 #include <utility>

@@ -5,8 +5,8 @@
 #include <expected>
 #include <string>
 
-#include "client/stream/cluster_tables.h"
-#include "client/stream/marker.h"
+#include "client/paths/cluster_tables.h"
+#include "client/paths/marker.h"
 
 namespace lockstep::client {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/stream/address_list.h"
+#include "client/paths/address_list.h"
 
 namespace lockstep::client {
 

@@ -1,4 +1,4 @@
-#include "client/stream/path_names.h"
+#include "client/paths/path_names.h"
 
 #include <sys/stat.h>
 #include <unistd.h>
