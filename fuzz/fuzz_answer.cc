@@ -40,8 +40,8 @@ std::string reply_of(std::string_view body, std::size_t step) {
     if (!reader.put(body.substr(at, step))) return "bad";
   auto reply = reader.finish();
   if (!reply) return "bad";
-  CHECK(reply->results.size() == (reply->code.empty() ? 1U : 0U));
-  std::string all = reply->code + reply->ticket;
+  CHECK(reply->results.size() == (reply->is_ok() ? 1U : 0U));
+  std::string all = reply->code.text() + reply->ticket;
   for (const auto& [position, stamp] : reply->stamps) all += std::to_string(position) + stamp;
   for (client::StatementResult& result : reply->results) {
     for (client::Row row; result.rows.next(row).value();) {

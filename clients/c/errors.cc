@@ -5,15 +5,16 @@
 namespace lockstep::library {
 namespace {
 
+using client::Code;
+
 int code_of_refusal(const client::Outcome& outcome) {
   // A number from the network must not pass for success or for a row.
   const int primary = outcome.extended_code & 0xff;
   if (outcome.extended_code > 0 && primary >= SQLITE_ERROR && primary <= SQLITE_NOTADB)
     return outcome.extended_code;
-  const std::string& code = outcome.code;
-  if (code == "WRONG_CLUSTER" || code == "TLS_REFUSED" || code == "NOT_LOCKSTEP")
+  if (outcome.code.is_one_of({Code::wrong_cluster, Code::tls_refused, Code::not_lockstep}))
     return SQLITE_CANTOPEN;
-  return code == "REQUEST_TOO_LARGE" ? SQLITE_TOOBIG : SQLITE_ERROR;
+  return outcome.code == Code::request_too_large ? SQLITE_TOOBIG : SQLITE_ERROR;
 }
 
 }  // namespace
@@ -43,7 +44,7 @@ Verdict verdict_of(const client::Outcome& outcome, bool in_transaction) {
   // The loss is reported once, and a program would repeat a busy statement without a look.
   if (outcome.has_lost_objects) return cluster_error(outcome.message);
   if (outcome.kind == cancelled) return {SQLITE_INTERRUPT};
-  if (outcome.kind == error && outcome.code == "UNAUTHORIZED")
+  if (outcome.kind == error && outcome.code == Code::unauthorized)
     return {SQLITE_AUTH, outcome.message +
                              ". Check the option user=NAME after the addresses, and the "
                              "environment variable LOCKSTEP_PASSWORD"};

@@ -132,7 +132,7 @@ Verdict Session::send_all(std::span<const client::Statement> statements,
     verdict = {SQLITE_CANTOPEN, outcome.message};
   if (stream_.state() == client::Stream::State::open) return verdict;
   // Only a constraint with ON CONFLICT ROLLBACK ends a transaction as the program has asked.
-  if (was_live && outcome.code == "SQLITE_CONSTRAINT") {
+  if (was_live && outcome.code == client::Code::sqlite_constraint) {
     transaction_.note_rollback();
   } else if (was_live || is_open()) {
     fail_transaction(is_unknown ? verdict.message : outcome.message, is_unknown);

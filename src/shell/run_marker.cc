@@ -54,7 +54,7 @@ class MarkerAtStart {
 
   // Skipping an installation is harmless, and repeating one is not.
   Status prepare_without_answer(const client::Outcome& outcome) {
-    if (outcome.code == "SQLITE_CANTOPEN") return fail(Errc::io, outcome.message);
+    if (outcome.code == client::Code::sqlite_cantopen) return fail(Errc::io, outcome.message);
     if (outcome.kind == client::Outcome::Kind::error)
       return fail(Errc::refused, cannot_ask(outcome));
     if (is_disposable_ && marker_.has_note()) {
@@ -86,7 +86,7 @@ class MarkerAtStart {
   [[nodiscard]] std::string cannot_ask(const client::Outcome& outcome) const {
     return "cannot learn whether the cluster of " + marker_.path() +
            " has tables: " + outcome.message +
-           (outcome.code == "UNAUTHORIZED"
+           (outcome.code == client::Code::unauthorized
                 ? ". Check the option user=NAME after the addresses, and LOCKSTEP_PASSWORD"
                 : "");
   }

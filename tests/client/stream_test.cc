@@ -55,7 +55,7 @@ TEST_F(StreamTest, write_reports_its_own_error_after_the_response_to_its_fence_i
                     refusal(422, "IDEMPOTENCY_KEY_REUSED")};
   const Outcome outcome = stream.run(Statement("INSERT INTO missing VALUES(1)"));
   EXPECT_EQ(outcome.kind, Outcome::Kind::error);
-  EXPECT_EQ(outcome.code, "SQLITE_ERROR");
+  EXPECT_EQ(outcome.code.text(), "SQLITE_ERROR");
   EXPECT_TRUE(outcome.is_from_sqlite);
   EXPECT_TRUE(node.responses.empty());
 }
@@ -74,7 +74,7 @@ TEST_F(StreamTest, unknown_outcome_says_why_the_fence_failed) {
 TEST_F(StreamTest, constraint_error_on_a_new_stream_sets_changes_to_zero) {
   lose_stream_after_write();
   node.responses = {failure("SQLITE_CONSTRAINT"), success("0")};
-  EXPECT_EQ(stream.run(Statement("UPDATE t SET id = 1")).code, "SQLITE_CONSTRAINT");
+  EXPECT_EQ(stream.run(Statement("UPDATE t SET id = 1")).code.text(), "SQLITE_CONSTRAINT");
   EXPECT_EQ(stream.counters().changes, 0);
   EXPECT_TRUE(stream.run(Statement("SELECT changes()")));
 }
@@ -82,7 +82,7 @@ TEST_F(StreamTest, constraint_error_on_a_new_stream_sets_changes_to_zero) {
 TEST_F(StreamTest, compile_error_on_a_new_stream_keeps_changes) {
   lose_stream_after_write();
   node.responses = {failure("SQLITE_ERROR")};
-  EXPECT_EQ(stream.run(Statement("UPDATE missing SET id = 1")).code, "SQLITE_ERROR");
+  EXPECT_EQ(stream.run(Statement("UPDATE missing SET id = 1")).code.text(), "SQLITE_ERROR");
   EXPECT_EQ(stream.counters().changes, 5);
   EXPECT_TRUE(stream.run(Statement("SELECT changes()")).message.contains("was lost"));
 }

@@ -57,7 +57,7 @@ void Actor::run(Round& round, Transaction& transaction, const BeforeCall& before
   transaction.end = outcome                             ? Transaction::End::committed
                     : outcome.kind == ToldKind::unknown ? Transaction::End::unknown
                                                         : Transaction::End::no_effect;
-  transaction.error = outcome.code + ": " + outcome.message;
+  transaction.error = outcome.code.text() + ": " + outcome.message;
   world_.violations().judged("unexpected response");
   if (outcome.kind == ToldKind::error)
     world_.violations().report(world_.now(), "unexpected response",
@@ -101,7 +101,7 @@ client::Outcome Actor::run_as_one_request(Transaction& transaction) {
   transaction.commit_called = instant_of(world_);
   client::Call call(*cluster_, kActorOptions, "");
   const client::Reply reply = call.commit(request, false);
-  if (reply.code.empty()) return {};
+  if (reply.is_ok()) return {};
   return {call.is_unknown ? ToldKind::unknown : ToldKind::no_effect, reply.code, reply.message};
 }
 

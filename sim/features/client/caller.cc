@@ -105,12 +105,13 @@ Told Caller::call(std::span<const client::Statement> statements) {
   } catch (const ClientThread::Abandoned&) {
     told.is_abandoned = true;
     // The client may have been waiting for a request of its own, after the last statement.
-    if (told.seen.size() < statements.size()) outcome = {OutcomeKind::unknown, "abandoned"};
+    if (told.seen.size() < statements.size())
+      outcome = {OutcomeKind::unknown, client::ErrorCode::parse("abandoned")};
   }
   if (trace.enabled())
     trace.emit(EventKind::client, "return", Trace::kCluster,
                {{"succeeded", outcome.succeeded},
-                {"text", fmt::format("{:.60}: {} {}", statements.front().sql, outcome.code,
+                {"text", fmt::format("{:.60}: {} {}", statements.front().sql, outcome.code.text(),
                                      outcome.message)}});
   classify(outcome, told);
   if (!told.is_abandoned)
@@ -133,13 +134,13 @@ void Caller::classify(const client::Outcome& outcome, Told& told) {
   if (outcome.kind != OutcomeKind::error) return;
   told.is_refused = outcome.message.starts_with("the statement did not run");
   if (told.is_refused) return;
-  if (const HranaErrorRow* const row = find_hrana_error(outcome.code)) {
+  if (const HranaErrorRow* const row = find_hrana_error(outcome.code.text())) {
     if (row->effect != ErrorEffect::none) told.claim = Claim::unknown;
-    if (outcome.code == "ALREADY_COMMITTED") told.claim = Claim::committed;
+    if (outcome.code.text() == "ALREADY_COMMITTED") told.claim = Claim::committed;
     return;
   }
   // OR FAIL and RAISE(FAIL) keep rows, so a constraint error needs its commit too.
-  if (outcome.code == "SQLITE_CONSTRAINT") told.claim = Claim::committed;
+  if (outcome.code.text() == "SQLITE_CONSTRAINT") told.claim = Claim::committed;
   told.seen.push_back(seen_error(outcome));
 }
 
@@ -150,12 +151,12 @@ void Caller::judge(const client::Outcome& outcome, const Told& told,
     if (holds) return;
     world_.violations().report(world_.now(), rule,
                                fmt::format("the real client ran '{:.200}': {}. It reported: {} {}",
-                                           sql, otherwise, outcome.code, outcome.message));
+                                           sql, otherwise, outcome.code.text(), outcome.message));
   };
   expect("unexpected response", outcome.succeeded == told.succeeded,
          "its count of successful statements differs from the number of its results");
   if (outcome) return;
-  expect("unexpected response", !is_unexpected_code(outcome.code),
+  expect("unexpected response", !is_unexpected_code(outcome.code.text()),
          "the error is not one that a valid call can get");
   // A failed transaction repeats its error until it is ended.
   if (failure_ == outcome.kind) return;

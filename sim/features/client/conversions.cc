@@ -98,8 +98,9 @@ hrana::Outcome seen_description(const client::StatementResult& description) {
 }
 
 hrana::Outcome seen_error(const client::Outcome& outcome) {
-  hrana::Outcome seen{
-      .status = hrana::Outcome::Status::error, .code = outcome.code, .message = outcome.message};
+  hrana::Outcome seen{.status = hrana::Outcome::Status::error,
+                      .code = outcome.code.text(),
+                      .message = outcome.message};
   if (outcome.has_lost_objects)
     seen.message.resize(seen.message.rfind(". The connection lost its"));
   if (outcome.extended_code != 0) seen.extended_code = std::to_string(outcome.extended_code);

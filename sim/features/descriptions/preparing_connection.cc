@@ -38,7 +38,8 @@ hrana::Statement statement_of(const Text& text) {
 }
 
 bool is_sql_error(const client::Outcome& outcome) {
-  return outcome.is_from_sqlite && outcome.code == "SQLITE_ERROR" && !outcome.has_lost_objects;
+  return outcome.is_from_sqlite && outcome.code.text() == "SQLITE_ERROR" &&
+         !outcome.has_lost_objects;
 }
 
 }  // namespace
@@ -250,7 +251,7 @@ PreparingConnection::Returned PreparingConnection::send(
   if (trace.enabled())
     trace.emit(EventKind::client, "return", Trace::kCluster,
                {{"succeeded", returned.outcome.succeeded},
-                {"text", fmt::format("{}: {} {}", first.sql, returned.outcome.code,
+                {"text", fmt::format("{}: {} {}", first.sql, returned.outcome.code.text(),
                                      returned.outcome.message)}});
   return returned;
 }

@@ -74,7 +74,7 @@ Outcome ClusterTables::wait_until_ready() {
   const WithoutWaiter undisturbed;
   stream_.rollback();
   // A user who may not write cannot harm the restored tables.
-  return locked.code == "SQLITE_AUTH" ? Outcome{} : locked;
+  return locked.code == Code::sqlite_auth ? Outcome{} : locked;
 }
 
 Outcome ClusterTables::drop_all() {
@@ -83,7 +83,8 @@ Outcome ClusterTables::drop_all() {
   for (int attempt = 1;; ++attempt) {
     Outcome outcome = try_to_drop_all();
     stream_.rollback();
-    const bool was_lost = outcome.kind == Outcome::Kind::no_effect && outcome.code != "UNAVAILABLE";
+    const bool was_lost =
+        outcome.kind == Outcome::Kind::no_effect && outcome.code != Code::unavailable;
     if (!was_lost || attempt == kDropAttempts) return outcome;
   }
 }
@@ -99,7 +100,7 @@ Outcome ClusterTables::try_to_drop_all() {
   std::vector<Statement> statements;
   for (Row row;;) {
     const Result<bool> has_row = rows.next(row);
-    if (!has_row) return {Outcome::Kind::error, "SQLITE_ERROR", has_row.error().text};
+    if (!has_row) return {Outcome::Kind::error, Code::sqlite_error, has_row.error().text};
     if (!*has_row) break;
     statements.emplace_back(row.front().bytes);
   }

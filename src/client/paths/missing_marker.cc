@@ -14,7 +14,8 @@ constexpr int kRoundsMax = 10;
 using Round = std::expected<std::optional<MissingMarker>, Outcome>;
 
 std::unexpected<Outcome> file_failure(const Error& error) {
-  return std::unexpected(Outcome{Outcome::Kind::error, "SQLITE_CANTOPEN", error.text, kCannotOpen});
+  return std::unexpected(
+      Outcome{Outcome::Kind::error, Code::sqlite_cantopen, error.text, kCannotOpen});
 }
 
 Round without_tables(Marker& marker, bool has_note) {

@@ -18,7 +18,7 @@ constexpr Duration kSettleTime = seconds(10);
 // A proxy's error page does not tell whether the node got the request.
 Reply foreign_reply(const Endpoint& endpoint, const Answer& answer) {
   const bool is_refusal = answer.status >= 300 && answer.status < 500 && answer.status != 408;
-  return {is_refusal ? "NOT_LOCKSTEP" : "OUTCOME_UNKNOWN",
+  return {is_refusal ? Code::not_lockstep : Code::outcome_unknown,
           endpoint.url() + " responded with status " + std::to_string(answer.status) + " and " +
               json_string(answer.body.substr(0, 200)) +
               ", which is not a response of Lockstep's protocol"};
@@ -39,7 +39,7 @@ bool is_tls_refusal(const NetworkError& error) {
 }
 
 bool blames_node(const Reply& reply) {
-  return (reply.is_unsettled() || reply.code == "TRANSACTION_ABORTED") &&
+  return (reply.is_unsettled() || reply.code == Code::transaction_aborted) &&
          reply.reason != kKeyExpired;
 }
 
@@ -83,13 +83,14 @@ Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) 
   const Result<std::size_t> chosen = cluster_.choose(node);
   if (!chosen)
     return noted(cluster_.platform(),
-                 {chosen.error().code == Errc::diverged ? "WRONG_CLUSTER" : "UNAVAILABLE",
+                 {chosen.error().code == Errc::diverged ? Code::wrong_cluster : Code::unavailable,
                   chosen.error().text});
   node = *chosen;
   const std::string current = cluster_.id();
   if (cluster_id.empty()) cluster_id = current;
   if (cluster_id != current)
-    return {kClusterReplaced, "cluster " + cluster_id + " was replaced by cluster " + current};
+    return {Code::cluster_replaced,
+            "cluster " + cluster_id + " was replaced by cluster " + current};
   Reply reply = post(request, key, mode);
   if (blames_node(reply) && !reply.has_run) {
     const std::string strangers = cluster_.describe_strangers();
@@ -129,12 +130,12 @@ Reply Call::post(const Pipeline& request, const std::string& key, Mode mode) {
     return reply_of({parsed.error(), true}, mode);
   Reply reply = parsed ? *std::move(parsed) : foreign_reply(endpoint, *answer);
   reply.has_new_stream = header_of(*answer, "x-lockstep-stream") == "lost";
-  if (!reply.code.empty()) {
+  if (!reply.is_ok()) {
     reply.reason = reason_of(reply, *answer);
     reply.is_stream_lost |= reply.has_new_stream;
   }
   reply.is_replayed = reply.has_run && header_of(*answer, "x-lockstep-replayed") == "true";
-  if (reply.code == "WRONG_CLUSTER") reply.code = "UNAVAILABLE";
+  if (reply.code == Code::wrong_cluster) reply.code = Code::unavailable;
   if (blames_node(reply) && !is_cancelled())
     cluster_.report_failure(*node, false, header_of(*answer, "x-lockstep-node"));
   return reply;
@@ -144,7 +145,7 @@ Reply Call::reply_of(const NetworkError& error, Mode mode) {
   const std::string& text = error.cause.text;
   // The socket is closed, and with it the stream. Only a key can tell what a write has done.
   if (error.cause.code == Errc::no_space)
-    return {mode == Mode::commit ? "OUTCOME_UNKNOWN" : "RESPONSE_TOO_LARGE", text};
+    return {mode == Mode::commit ? Code::outcome_unknown : Code::response_too_large, text};
   if (error.is_silence || !is_cancelled()) cluster_.report_failure(*node, error.is_silence, "");
   met_silence |= error.is_silence;
   if (error.is_silence && error.was_sent && options_.waiting.silence && mode != Mode::brief) {
@@ -154,9 +155,9 @@ Reply Call::reply_of(const NetworkError& error, Mode mode) {
   }
   if (is_tls_refusal(error)) {
     tls_refusals_.insert(*node);
-    if (tls_refusals_.size() == cluster_.size()) return {"TLS_REFUSED", text};
+    if (tls_refusals_.size() == cluster_.size()) return {Code::tls_refused, text};
   }
-  Reply reply(error.was_sent ? "OUTCOME_UNKNOWN" : "UNAVAILABLE", text);
+  Reply reply(error.was_sent ? Code::outcome_unknown : Code::unavailable, text);
   reply.is_unanswered = true;
   return reply;
 }
@@ -164,7 +165,7 @@ Reply Call::reply_of(const NetworkError& error, Mode mode) {
 Reply Call::send(const Pipeline& request) {
   while (true) {
     Reply reply = attempt(request, "", Mode::without_key);
-    if (try_claim(reply)) return {kClaimed, ""};
+    if (try_claim(reply)) return {Code::claimed, ""};
     if (reply.has_run || !reply.is_unsettled() || !wait()) return reply;
   }
 }
@@ -176,17 +177,17 @@ Reply Call::read(const Pipeline& request) {
     Reply reply = attempt(request, key, Mode::read);
     if (reply.reason == kKeyExpired) {
       is_in_doubt = may_have_run;
-      return {may_have_run ? reply.code : "STREAM_EXPIRED", reply.message};
+      return {may_have_run ? reply.code : Code::stream_expired, reply.message};
     }
-    may_have_run |= reply.code == "OUTCOME_UNKNOWN";
-    const bool is_replaced = reply.code == kClusterReplaced;
+    may_have_run |= reply.code == Code::outcome_unknown;
+    const bool is_replaced = reply.code == Code::cluster_replaced;
     if (!is_replaced &&
-        (!reply.is_transient() || reply.code == "STREAM_EXPIRED" || reply.is_final()))
+        (!reply.is_transient() || reply.code == Code::stream_expired || reply.is_final()))
       return reply;
     if (!may_have_run && (reply.has_run || !reply.is_unsettled())) return reply;
     if (is_replaced || !wait()) {
       is_in_doubt = may_have_run;
-      if (may_have_run) return {"OUTCOME_UNKNOWN", reply.message};
+      if (may_have_run) return {Code::outcome_unknown, reply.message};
       return reply;
     }
     node.reset();
@@ -198,7 +199,7 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
   while (!in_transaction && cluster_.has_stale_index(cluster_id)) {
     const Reply reply = attempt_briefly(Pipeline(std::nullopt, {}, true));
     if (!reply.is_unsettled()) break;
-    if (cluster_.has_stale_index(cluster_id) && !wait()) return {"UNAVAILABLE", reply.message};
+    if (cluster_.has_stale_index(cluster_id) && !wait()) return {Code::unavailable, reply.message};
   }
   const std::string key = cluster_.make_key(cluster_id);
   bool may_have_run = false;
@@ -207,18 +208,18 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
     Reply reply = attempt(
         request, LOCKSTEP_BUG(client_retry_has_new_key) ? cluster_.make_key(cluster_id) : key);
     // Only use_up() sends another request with this key, so that has committed.
-    if (fenced && reply.code == "IDEMPOTENCY_KEY_REUSED") return *std::move(fenced);
+    if (fenced && reply.code == Code::idempotency_key_reused) return *std::move(fenced);
     // A new cluster may have lost the commit together with its key.
-    if (may_have_run && (reply.reason == kKeyExpired || reply.code == kClusterReplaced) &&
+    if (may_have_run && (reply.reason == kKeyExpired || reply.code == Code::cluster_replaced) &&
         !LOCKSTEP_BUG(client_expired_key_ends_doubt))
       return unknown(reply);
     // The caller then tries a newer key.
-    if (reply.reason == kKeyExpired) return {"STREAM_EXPIRED", reply.message};
+    if (reply.reason == kKeyExpired) return {Code::stream_expired, reply.message};
     bool is_fenced = false;
-    if (reply.code == "OUTCOME_UNKNOWN") {
+    if (reply.code == Code::outcome_unknown) {
       may_have_run = true;
-    } else if (reply.code.empty() || reply.code == "STREAM_EXPIRED" ||
-               reply.code == "ALREADY_COMMITTED" || reply.is_final()) {
+    } else if (reply.is_ok() || reply.code == Code::stream_expired ||
+               reply.code == Code::already_committed || reply.is_final()) {
       return reply;
     } else if (reply.has_run || !reply.is_unsettled()) {
       // Only one attempt can run on the stream of a transaction.
@@ -226,15 +227,15 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
       if (LOCKSTEP_BUG(client_trusts_last_error)) return reply;
       // The server does not store every error with the key, so an earlier attempt may still commit.
       const Reply used = use_up(key);
-      if (used.code.empty()) return reply;
+      if (used.is_ok()) return reply;
       if (used.reason == kKeyExpired ||
-          (!used.is_transient() && used.code != "IDEMPOTENCY_KEY_REUSED"))
+          (!used.is_transient() && used.code != Code::idempotency_key_reused))
         return unknown(reply, used);
       is_fenced = true;
     }
     if (try_claim(reply)) {
       if (may_have_run) first_key_ = key;
-      return {kClaimed, ""};
+      return {Code::claimed, ""};
     }
     if (!wait() || (may_have_run && LOCKSTEP_BUG(client_gives_up_early))) {
       if (!may_have_run || (is_cancelled() && LOCKSTEP_BUG(client_cancels_without_fence)))
@@ -266,10 +267,10 @@ Call::Settled Call::use_up_or_fetch(const Pipeline& request, const std::string& 
                                     const Reply& last) {
   while (true) {
     Reply reply = use_up(key);
-    if (reply.code.empty()) return Reply("STREAM_EXPIRED", last.message);
-    if (reply.code == "IDEMPOTENCY_KEY_REUSED") {
+    if (reply.is_ok()) return Reply(Code::stream_expired, last.message);
+    if (reply.code == Code::idempotency_key_reused) {
       reply = attempt(request, key);
-      if (reply.is_final() || reply.code == "ALREADY_COMMITTED") return reply;
+      if (reply.is_final() || reply.code == Code::already_committed) return reply;
     }
     if (!reply.is_transient() || reply.reason == kKeyExpired || !wait())
       return std::unexpected(std::move(reply));
@@ -279,7 +280,7 @@ Call::Settled Call::use_up_or_fetch(const Pipeline& request, const std::string& 
 
 Reply Call::unknown(const Reply& last) {
   is_unknown = true;
-  return {"OUTCOME_UNKNOWN",
+  return {Code::outcome_unknown,
           "the outcome of the commit is unknown: it may or may not take effect, so check the data "
           "before you repeat it. The last attempt failed with: " +
               last.message};

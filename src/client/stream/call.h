@@ -8,18 +8,12 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <string_view>
 
 #include "client/stream/backoff.h"
 #include "client/stream/cluster.h"
 #include "client/stream/pipeline.h"
 
 namespace lockstep::client {
-
-// This code is the client's own. The request was not sent, because its cluster has been replaced.
-inline constexpr std::string_view kClusterReplaced = "CLUSTER_REPLACED";
-// So is this one. The transaction has moved to a new stream, to which the request must go again.
-inline constexpr std::string_view kClaimed = "CLAIMED";
 
 struct CallOptions {
   Waiting waiting = {};
@@ -51,8 +45,8 @@ class Call {
   // takes it, and the others go to the same.
   Reply open_claim(const Pipeline& request, std::size_t lost);
   Reply continue_claim(const Pipeline& request);
-  // commit() has returned kClaimed, and the old stream may still commit. The same statements must
-  // go to commit_again(), which makes one attempt with the same key.
+  // commit() has returned Code::claimed, and the old stream may still commit. The same statements
+  // must go to commit_again(), which makes one attempt with the same key.
   [[nodiscard]] bool has_first_commit() const { return !first_key_.empty(); }
   Reply commit_again(const Pipeline& request);
   // Finds out whether either commit has taken effect, after the second has failed with `last` and

@@ -34,8 +34,8 @@ bool Call::try_claim(const Reply& reply) {
 
 // Looking for the leader first would take until the election is over, and lose the first place.
 Reply Call::open_claim(const Pipeline& request, std::size_t lost) {
-  Reply reply("UNAVAILABLE", "there is no other address");
-  for (std::size_t i = 1; i < cluster_.size() && reply.code == "UNAVAILABLE"; ++i) {
+  Reply reply(Code::unavailable, "there is no other address");
+  for (std::size_t i = 1; i < cluster_.size() && reply.code == Code::unavailable; ++i) {
     node = (lost + i) % cluster_.size();
     reply = continue_claim(request);
   }
@@ -43,7 +43,7 @@ Reply Call::open_claim(const Pipeline& request, std::size_t lost) {
 }
 
 Reply Call::continue_claim(const Pipeline& request) {
-  if (is_cancelled() || !backoff_.has_time()) return {"UNAVAILABLE", "the call has ended"};
+  if (is_cancelled() || !backoff_.has_time()) return {Code::unavailable, "the call has ended"};
   return attempt(request, "", Mode::without_key);
 }
 
@@ -53,7 +53,7 @@ Reply Call::commit_again(const Pipeline& request) {
   const std::string key =
       LOCKSTEP_BUG(second_commit_has_new_key) ? cluster_.make_key(cluster_id) : first_key_;
   Reply reply = attempt(request, key);
-  if (reply.code.empty() || reply.is_replayed || reply.code == "ALREADY_COMMITTED")
+  if (reply.is_ok() || reply.is_replayed || reply.code == Code::already_committed)
     first_key_.clear();
   return reply;
 }
@@ -66,7 +66,7 @@ Reply Call::settle_both(const Pipeline& request, const Reply& last) {
   Settled reply = use_up_or_fetch(request, key, last);
   if (!reply) return unknown(last, reply.error());
   // The caller must not repeat a transaction that an operator or a limit has ended.
-  if (reply->code == "STREAM_EXPIRED" && last.is_intended()) reply->reason = last.reason;
+  if (reply->code == Code::stream_expired && last.is_intended()) reply->reason = last.reason;
   return *std::move(reply);
 }
 

@@ -15,7 +15,8 @@ std::int64_t wrapping_sum(std::int64_t a, std::int64_t b) {
 // Such a statement has set changes(). One that SQLite cannot compile has not, and most other codes
 // do not tell the two apart.
 bool has_failed_in_change(std::span<const Statement* const> sent, const Reply& reply) {
-  return reply.has_run && (reply.code == "SQLITE_CONSTRAINT" || reply.code == "SQLITE_MISMATCH") &&
+  return reply.has_run &&
+         (reply.code == Code::sqlite_constraint || reply.code == Code::sqlite_mismatch) &&
          reply.results.size() < sent.size() && sent[reply.results.size()]->changes_rows;
 }
 

@@ -38,8 +38,8 @@ const Json* first_error(const Json& results) {
 }
 
 Result<Reply> reply_of_error(const Json& error) {
-  Reply reply(error.text_of("code"), std::string(error.text_of("message")));
-  if (reply.code.empty() || error.find("message") == nullptr) return malformed("an error's code");
+  Reply reply(ErrorCode::parse(error.text_of("code")), std::string(error.text_of("message")));
+  if (reply.is_ok() || error.find("message") == nullptr) return malformed("an error's code");
   reply.extended_code = static_cast<int>(integer_of(error.text_of("extended_code")).value_or(0));
   return reply;
 }
@@ -70,18 +70,19 @@ void read_claim_members(const Json& body, Reply& reply) {
 
 }  // namespace
 
-Reply::Reply(std::string_view error_code, std::string error_message)
-    : code(error_code),
+Reply::Reply(ErrorCode error_code, std::string error_message)
+    : code(std::move(error_code)),
       message(std::move(error_message)),
-      is_stream_lost(code == "STREAM_EXPIRED" || code == "BATON_REUSED") {}
+      is_stream_lost(code == Code::stream_expired || code == Code::baton_reused) {}
 
 bool Reply::is_unsettled() const {
-  return code == "OUTCOME_UNKNOWN" || code == "UNAVAILABLE" || code == "SQLITE_BUSY";
+  return code.is_one_of({Code::outcome_unknown, Code::unavailable, Code::sqlite_busy});
 }
 
 bool Reply::is_transient() const {
-  return is_unsettled() || code == "SQLITE_BUSY_SNAPSHOT" || code == "TRANSACTION_TIMEOUT" ||
-         code == "TRANSACTION_ABORTED" || code == "STREAM_EXPIRED" || code == "BATON_REUSED";
+  return is_unsettled() ||
+         code.is_one_of({Code::sqlite_busy_snapshot, Code::transaction_timeout,
+                         Code::transaction_aborted, Code::stream_expired, Code::baton_reused});
 }
 
 Pipeline::Pipeline(const std::optional<std::string>& baton,

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/stream/error_code.h"
 #include "client/stream/json.h"
 #include "client/stream/row_decoder.h"
 #include "client/stream/spool.h"
@@ -47,8 +48,9 @@ struct Counters {
 struct Reply {
   Reply() = default;
   // The request failed as a whole.
-  Reply(std::string_view error_code, std::string error_message);
+  Reply(ErrorCode error_code, std::string error_message);
 
+  [[nodiscard]] bool is_ok() const { return code == Code::none; }
   // The same request may succeed later, or on another node.
   [[nodiscard]] bool is_unsettled() const;
   // The error does not depend on the statement, so a new transaction may succeed.
@@ -58,7 +60,7 @@ struct Reply {
   // No other attempt with this key can commit. Release 0.4.0 replays without a baton.
   [[nodiscard]] bool is_final() const { return is_replayed || (has_run && !baton); }
 
-  std::string code;  // It is empty if no statement failed.
+  ErrorCode code;
   std::string message;
   int extended_code = 0;
   std::string reason;  // X-Lockstep-Reason

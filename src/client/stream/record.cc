@@ -4,7 +4,6 @@
 
 #include "base/bugs.h"
 #include "base/hash.h"
-#include "base/text/sql_tokens.h"
 
 namespace lockstep::client {
 namespace {
@@ -15,14 +14,15 @@ constexpr Duration kRecordIdleMax = seconds(60);
 
 // These errors depend only on the statement and the data. Others may be a cancellation.
 bool is_repeatable(const Reply& reply) {
-  return is_one_of(reply.code, {"", "response_too_large", "sqlite_auth", "sqlite_constraint",
-                                "sqlite_error", "sqlite_mismatch", "sqlite_misuse", "sqlite_range",
-                                "sqlite_readonly", "sqlite_toobig"});
+  using enum Code;
+  return reply.code.is_one_of({none, response_too_large, sqlite_auth, sqlite_constraint,
+                               sqlite_error, sqlite_mismatch, sqlite_misuse, sqlite_range,
+                               sqlite_readonly, sqlite_toobig});
 }
 
 std::uint64_t digest_of(const Reply& reply, std::size_t skipped, std::int64_t rowid) {
   RunningHash hash;
-  hash.add(reply.code);
+  hash.add(reply.code.text());
   hash.add(reply.message);
   hash.add(static_cast<std::uint64_t>(reply.in_transaction));
   // Where the old stream repeats a rowid from before the transaction, a new one has none or 0.
@@ -52,7 +52,7 @@ bool Record::add(std::span<const Statement* const> sent, const Reply& reply, std
   // A commit that has failed a deferred constraint could succeed if it were repeated.
   const Statement::Kind last = sent.back()->kind;
   const bool may_commit = last == Statement::Kind::commit || last == Statement::Kind::release;
-  if (!is_repeatable(reply) || (may_commit && !reply.code.empty())) return false;
+  if (!is_repeatable(reply) || (may_commit && !reply.is_ok())) return false;
   Entry& entry = entries_.emplace_back();
   for (std::size_t i = skipped; i < sent.size(); ++i) {
     bytes_ += sent[i]->size();

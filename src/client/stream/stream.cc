@@ -23,13 +23,13 @@ Outcome without_effect(const Reply& reply, const Call& call) {
                   reply.reason};
   const std::string lost = std::string(kTransactionLost) + ". Run it again";
   // The server's text allows for a commit, but the client knows that there was none.
-  if (reply.code == "BATON_REUSED" || (reply.code == "OUTCOME_UNKNOWN" && reply.has_run)) {
-    outcome.code = "TRANSACTION_ABORTED";
+  if (reply.code == Code::baton_reused || (reply.code == Code::outcome_unknown && reply.has_run)) {
+    outcome.code = Code::transaction_aborted;
     outcome.message = lost;
   } else if (reply.is_stream_lost && !reply.message.starts_with(kTransactionLost)) {
     outcome.message = lost + ". The server reported: " + reply.message;
-  } else if (reply.code == "OUTCOME_UNKNOWN" || reply.code == "UNAVAILABLE") {
-    outcome.code = "UNAVAILABLE";
+  } else if (reply.code == Code::outcome_unknown || reply.code == Code::unavailable) {
+    outcome.code = Code::unavailable;
     outcome.message = "no node could run the statement within " + to_string(call.timeout()) +
                       ", and it had no effect" +
                       (call.is_in_doubt ? " unless it calls a function that writes" : "") +
@@ -127,7 +127,7 @@ std::size_t Stream::batch_size(std::span<const Statement> statements,
 std::optional<Outcome> Stream::run_locally(const Statement& statement) {
   using Kind = Statement::Kind;
   if (statement.sql.contains('\0'))
-    return Outcome{Outcome::Kind::error, "SQLITE_MISUSE",
+    return Outcome{Outcome::Kind::error, Code::sqlite_misuse,
                    "the SQL has a zero byte; pass such a value as an argument"};
   if (state() == State::idle) {
     uses_writer_ = false;
@@ -173,7 +173,7 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
 
   Call call(cluster_, options, cluster_id_);
   const Reply reply = exchange(batch, call);
-  if (reply.code.empty()) return {};
+  if (reply.is_ok()) return {};
   if (ends_snapshot && reply.is_transient()) {
     rollback();
     batch.rest = {};
@@ -182,7 +182,7 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
   }
   Outcome outcome = outcome_of(reply, call);
   outcome.is_from_sqlite =
-      outcome.kind == Outcome::Kind::error && reply.has_run && reply.code.starts_with("SQLITE_");
+      outcome.kind == Outcome::Kind::error && reply.has_run && reply.code.is_sqlite();
   outcome.met_silence = call.met_silence;
   outcome.met_other_cluster = call.met_other_cluster;
   if (outcome.kind != Outcome::Kind::error) {
@@ -202,10 +202,10 @@ Outcome Stream::outcome_of(const Reply& reply, const Call& call) {
     replace();
     return {unknown, reply.code, reply.message};
   }
-  if (call.is_cancelled() && (reply.is_transient() || reply.code == "SQLITE_INTERRUPT"))
-    return {cancelled, "SQLITE_INTERRUPT", call.why_cancelled()};
+  if (call.is_cancelled() && (reply.is_transient() || reply.code == Code::sqlite_interrupt))
+    return {cancelled, Code::sqlite_interrupt, call.why_cancelled()};
   if (reply.is_transient()) return without_effect(reply, call);
-  if (reply.code == "ALREADY_COMMITTED")
+  if (reply.code == Code::already_committed)
     return {error, reply.code,
             "the statement committed, but its result was lost: " + reply.message};
   return {error, reply.code, reply.message, reply.extended_code};
@@ -233,7 +233,7 @@ void Stream::check_process() {
   const std::int64_t self = cluster_.platform().process_id();
   if (std::exchange(process_, self) == self) return;
   if (is_open_)
-    failure_ = Outcome{Outcome::Kind::error, "TRANSACTION_ABORTED",
+    failure_ = Outcome{Outcome::Kind::error, Code::transaction_aborted,
                        "the transaction belongs to the parent of this process"};
   replace();
 }

@@ -32,9 +32,9 @@ bool Stream::recall(const Statement& statement, const Receiver& receiver,
 // The server ends a transaction that has only read without SQLite, and so names no version.
 void Stream::note_schema_version(std::span<const Statement> own, const Reply& reply,
                                  std::optional<std::int64_t> before) {
-  const bool keeps_schema = reply.code.empty() ? std::ranges::all_of(own, is_transaction_control) ||
-                                                     LOCKSTEP_BUG(own_change_keeps_version)
-                                               : LOCKSTEP_BUG(failed_transaction_prepares);
+  const bool keeps_schema = reply.is_ok() ? std::ranges::all_of(own, is_transaction_control) ||
+                                                LOCKSTEP_BUG(own_change_keeps_version)
+                                          : LOCKSTEP_BUG(failed_transaction_prepares);
   if (baton_)
     schema_version_ = reply.schema_version || !keeps_schema ? reply.schema_version : before;
 }

@@ -93,7 +93,7 @@ std::optional<std::string> Stream::send_record(Call& call, std::optional<std::si
                         : is_first  ? call.open_claim(request, *lost_owner)
                                     : call.continue_claim(request);
     if (reply.baton) note_stream(sent, reply, call);
-    if (reply.code == kClusterReplaced)
+    if (reply.code == Code::cluster_replaced)
       return "The client cannot repeat it, because " + reply.message;
     if (reply.is_stream_lost) return std::nullopt;
     if (is_first ? reply.is_transient() : reply.is_unsettled()) {
@@ -104,7 +104,7 @@ std::optional<std::string> Stream::send_record(Call& call, std::optional<std::si
         (repeated.entries().back().digest != entry.digest &&
          !LOCKSTEP_BUG(client_repeat_not_compared)))
       return "When the client repeated it, its results differed" +
-             (reply.code.empty() ? "" : ": " + reply.message);
+             (reply.is_ok() ? "" : ": " + reply.message);
     counters_.note(sent, reply, true);
   }
   repeated.note_activity(cluster_.platform().now());

@@ -15,8 +15,8 @@ void append_each(std::vector<const Statement*>& sent, std::span<const Statement>
   for (const Statement& each : statements) sent.push_back(&each);
 }
 
-Reply lost_transaction(std::string_view code, const std::string& cause) {
-  return {code, std::string(kTransactionLost) + cause + ". Run it again"};
+Reply lost_transaction(ErrorCode code, const std::string& cause) {
+  return {std::move(code), std::string(kTransactionLost) + cause + ". Run it again"};
 }
 
 }  // namespace
@@ -28,12 +28,12 @@ Reply Stream::exchange(Batch& batch, Call& call) {
   const bool sends_begin = unsent_begin_ && batch.rest.front().kind != Statement::Kind::describe;
   has_failed_keep_alive_ = false;
   while (true) {
-    if (has_lost_objects_) return {"SQLITE_ERROR", "the statement did not run"};
+    if (has_lost_objects_) return {Code::sqlite_error, "the statement did not run"};
     // The statements before one that calls a lost counter may make its value right again.
     const std::span own(batch.rest.begin(), std::ranges::find_if(batch.rest, [&](const auto& each) {
                           return !counters_.lost_in(each).empty();
                         }));
-    if (own.empty()) return {"SQLITE_ERROR", counters_.refuse(batch.rest.front())};
+    if (own.empty()) return {Code::sqlite_error, counters_.refuse(batch.rest.front())};
     const Pragmas pragmas = unsent_pragmas_;
     Sent sent;
     append_each(sent, pragmas);
@@ -45,19 +45,20 @@ Reply Stream::exchange(Batch& batch, Call& call) {
     const std::optional<std::int64_t> version = std::exchange(schema_version_, std::nullopt);
     Reply reply = send(batch, sent, call);
     if (call.is_unknown) return reply;
-    if (reply.code == kClaimed) continue;
-    if (reply.code == kClusterReplaced) {
+    if (reply.code == Code::claimed) continue;
+    if (reply.code == Code::cluster_replaced) {
       replace();
       call.cluster_id.clear();
-      if (was_open) return lost_transaction("TRANSACTION_ABORTED", ": " + reply.message);
+      if (was_open) return lost_transaction(Code::transaction_aborted, ": " + reply.message);
       continue;
     }
     // Only STREAM_EXPIRED proves that a commit has had no effect, and never will have.
     if (was_open && record_ && reply.is_stream_lost && reply.results.empty() &&
-        (!batch.commits || reply.code == "STREAM_EXPIRED") && !reply.is_intended()) {
+        (!batch.commits || reply.code == Code::stream_expired) && !reply.is_intended()) {
       const std::string obstacle = repeat(call);
       if (obstacle.empty()) continue;
-      return lost_transaction(batch.commits ? reply.code : "TRANSACTION_ABORTED", ". " + obstacle);
+      return lost_transaction(batch.commits ? reply.code : Code::transaction_aborted,
+                              ". " + obstacle);
     }
     const Counters before = counters_.values();
     note_reply(sent, reply, call);
@@ -86,7 +87,7 @@ Reply Stream::exchange(Batch& batch, Call& call) {
     }
     // STREAM_EXPIRED gives the reason for an earlier end, not for that of this statement.
     const bool was_stopped =
-        reply.is_intended() && reply.code != "STREAM_EXPIRED" && reply.reason != "idle";
+        reply.is_intended() && reply.code != Code::stream_expired && reply.reason != "idle";
     if (call.is_in_doubt || was_stopped || !call.wait()) return reply;
   }
 }
@@ -127,12 +128,15 @@ void Stream::note_reply(const Sent& sent, const Reply& reply, const Call& call) 
   if (reply.has_run && reply.baton) {
     note_stream(sent, reply, call);
     if (reply.results.size() >= pragma_count) unsent_pragmas_.clear();
-    if (has_objects_ && (reply.code == "TRANSACTION_ABORTED" || reply.code == "OUTCOME_UNKNOWN")) {
+    if (has_objects_ &&
+        (reply.code == Code::transaction_aborted || reply.code == Code::outcome_unknown)) {
       end_on_server(true);
       replace();
     }
-  } else if (reply.has_run || reply.code == "STREAM_EXPIRED" || reply.code == "ALREADY_COMMITTED" ||
-             (reply.is_transient() && has_objects_ && !is_open_ && reply.code != "UNAVAILABLE")) {
+  } else if (reply.has_run || reply.code == Code::stream_expired ||
+             reply.code == Code::already_committed ||
+             (reply.is_transient() && has_objects_ && !is_open_ &&
+              reply.code != Code::unavailable)) {
     replace();
   }
   counters_.note(sent, reply, baton_.has_value());

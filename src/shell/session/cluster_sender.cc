@@ -16,7 +16,7 @@ Status ClusterSender::find_node() {
   if (node_) return {};
   if (reply.is_transient()) return fail(Errc::refused, reply.message);
   const bool is_other_cluster =
-      reply.code == "WRONG_CLUSTER" || reply.code == client::kClusterReplaced;
+      reply.code == client::Code::wrong_cluster || reply.code == client::Code::cluster_replaced;
   return fail(is_other_cluster ? Errc::diverged : Errc::invalid, reply.message);
 }
 

@@ -203,7 +203,7 @@ bool Connection::run_now(const client::Statement& statement) {
     outcome = run_whole(alone, true, results);
     if (outcome && results.front().with_rows) result = std::move(*results.front().with_rows);
     // Only a statement by itself keeps the changes that OR FAIL asks for.
-    is_enclosed = outcome.code != "SQLITE_CONSTRAINT";
+    is_enclosed = outcome.code != client::Code::sqlite_constraint;
   }
   if (!is_enclosed) {
     client::CallOptions options = call_options();
@@ -223,7 +223,7 @@ bool Connection::run_now(const client::Statement& statement) {
         .add(result, std::chrono::duration<double>(last_request_ - start).count());
   } else {
     // Unless it is enclosed, the write has committed if only its result is too large.
-    const bool has_run = outcome.code == "RESPONSE_TOO_LARGE" && !is_read(statement);
+    const bool has_run = outcome.code == client::Code::response_too_large && !is_read(statement);
     if (!was_in_transaction && (!has_run || is_enclosed) && gives_way(outcome, alone)) return false;
     session_.report_error(explain(outcome));
     if (stream_->state() == client::Stream::State::failed)
@@ -247,9 +247,10 @@ bool Connection::run(const ScriptTransaction& transaction, bool commits) {
   Outcome outcome = run_whole(statements, commits, results);
   follow_counters(before, statements.first(results.size()));
   // A request that sets PRAGMA foreign_keys has only the rows of the queries at its end.
-  const bool would_drop_rows =
-      !outcome && has_own_foreign_keys() && !transaction.prints_only_at_end() &&
-      (outcome.code == "RESPONSE_TOO_LARGE" || std::ranges::any_of(statements, has_returning));
+  const bool would_drop_rows = !outcome && has_own_foreign_keys() &&
+                               !transaction.prints_only_at_end() &&
+                               (outcome.code == client::Code::response_too_large ||
+                                std::ranges::any_of(statements, has_returning));
   if (!outcome && commits && !would_drop_rows && gives_way(outcome, statements)) return false;
   for (const client::Statement& each : stream_->pragmas())
     if (each.pragma != "foreign_keys") client::set_pragma(session_.pragmas, each);
@@ -282,8 +283,8 @@ Outcome Connection::run_whole(std::span<const client::Statement> statements, boo
     results.clear();
     outcome = attempt(statements, commits, options, results);
     // Smaller requests may fit the node's memory, and each has its own limit on results.
-    if (outcome.code == "REQUEST_TOO_LARGE" ||
-        (outcome.code == "RESPONSE_TOO_LARGE" && results.size() > 1)) {
+    if (outcome.code == client::Code::request_too_large ||
+        (outcome.code == client::Code::response_too_large && results.size() > 1)) {
       options.first_bytes_max = 0;
       if (std::exchange(options.first_statements_max, 0) != 0) continue;
     }
@@ -291,8 +292,8 @@ Outcome Connection::run_whole(std::span<const client::Statement> statements, boo
     // The next attempt must not see the PRAGMAs and counters that this one has left.
     stream_->close(pragmas);
     outcome.has_lost_objects = false;
-    const bool is_final =
-        outcome.reason == "operator" || outcome.reason == "limit" || outcome.code == "UNAVAILABLE";
+    const bool is_final = outcome.reason == "operator" || outcome.reason == "limit" ||
+                          outcome.code == client::Code::unavailable;
     if (is_final || !backoff.wait(session_.stop)) break;
   }
   last_request_ = SteadyClock::now();
@@ -329,11 +330,12 @@ Outcome Connection::attempt(std::span<const client::Statement> statements, bool 
 bool Connection::gives_way(Outcome& outcome, std::span<const client::Statement> statements) {
   const bool only_reads = std::ranges::all_of(statements, is_read);
   const bool is_limit_of_streams =
-      is_one_of(outcome.code, {"response_too_large", "unauthorized", "sqlite_auth", "not_lockstep",
-                               "leader_too_old", "tls_refused"}) ||
-      (outcome.code == "SQLITE_TOOBIG" && only_reads && has_objects()) ||
-      (outcome.code == "TRANSACTION_TIMEOUT" && outcome.reason == "limit") ||
-      (outcome.code != "SQLITE_CONSTRAINT" && lacks_room_for_key(outcome.message));
+      outcome.code.is_one_of({client::Code::response_too_large, client::Code::unauthorized,
+                              client::Code::sqlite_auth, client::Code::not_lockstep,
+                              client::Code::leader_too_old, client::Code::tls_refused}) ||
+      (outcome.code == client::Code::sqlite_toobig && only_reads && has_objects()) ||
+      (outcome.code == client::Code::transaction_timeout && outcome.reason == "limit") ||
+      (outcome.code != client::Code::sqlite_constraint && lacks_room_for_key(outcome.message));
   if (!is_limit_of_streams || outcome.kind == Outcome::Kind::unknown || outcome.has_lost_objects ||
       needs_earlier_counters(statements) || (session_.is_query_only() && !only_reads) ||
       !lasting_temp_names(statements).empty())
@@ -345,7 +347,8 @@ bool Connection::gives_way(Outcome& outcome, std::span<const client::Statement> 
 
 // Returns the text of an error, and draws its consequences for the session.
 std::string Connection::explain(const Outcome& outcome) {
-  was_unavailable_ = outcome.code == "UNAVAILABLE" || outcome.kind == Outcome::Kind::unknown;
+  was_unavailable_ =
+      outcome.code == client::Code::unavailable || outcome.kind == Outcome::Kind::unknown;
   if (outcome.kind == Outcome::Kind::unknown) knows_counters_ = false;
   std::string text = outcome.message;
   if (session_.settings.has_timeout && outcome.kind != Outcome::Kind::error &&
@@ -353,7 +356,9 @@ std::string Connection::explain(const Outcome& outcome) {
     if (outcome.kind == Outcome::Kind::cancelled) text += "; it was cancelled and had no effect";
     text += ". Raise -t, or leave it out";
   }
-  if ((outcome.code == "RESPONSE_TOO_LARGE" || outcome.code == "SQLITE_TOOBIG") && has_objects())
+  if ((outcome.code == client::Code::response_too_large ||
+       outcome.code == client::Code::sqlite_toobig) &&
+      has_objects())
     text += ". A statement that uses TEMP objects or attached databases has a limit of 64 MiB";
   if (outcome.has_lost_objects) {
     session_.has_lost_objects = true;

@@ -45,7 +45,7 @@ class Adapter {
     if (outcome) return R"({"value":)" + value_ + '}';
     constexpr const char* kKinds[] = {"", "error", "retryable", "unknown", "cancelled"};
     return R"({"kind":)" + json_string(kKinds[static_cast<int>(outcome.kind)]) + R"(,"code":)" +
-           json_string(outcome.code) + R"(,"message":)" + json_string(outcome.message) +
+           json_string(outcome.code.text()) + R"(,"message":)" + json_string(outcome.message) +
            R"(,"extended_code":)" + std::to_string(outcome.extended_code) + '}';
   }
 
@@ -155,7 +155,7 @@ class Adapter {
       for (std::size_t i = 0; outcome && i < statements.size(); i += step)
         outcome = stream_->run(std::span(statements).subspan(i, step), {}, options_);
       stream_->rollback();
-      if (outcome.code == "SQLITE_BUSY_SNAPSHOT") ++conflicts;
+      if (outcome.code == client::Code::sqlite_busy_snapshot) ++conflicts;
       if (outcome.kind != Outcome::Kind::no_effect || !backoff.wait(options_.waiting.stop))
         return outcome;
     }
