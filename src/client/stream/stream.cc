@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/bugs.h"
+#include "base/check.h"
 #include "base/duration.h"
 
 namespace lockstep::client {
@@ -44,8 +45,8 @@ Stream::Stream(Cluster& cluster, StatementCache* cache)
     : cluster_(cluster), cache_(cache), process_(cluster.platform().process_id()) {}
 
 Stream::State Stream::state() const {
-  if (failure_) return State::failed;
-  return is_open_ || unsent_begin_ ? State::open : State::idle;
+  if (transaction_.failure() != nullptr) return State::failed;
+  return transaction_.is_idle() ? State::idle : State::open;
 }
 
 Outcome Stream::run(const Statement& statement, const Receiver& receiver,
@@ -68,10 +69,10 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
   while (outcome && done < statements.size()) {
     const Statement& first = statements[done];
     // After the commit, the stream may be gone and unable to tell.
-    const bool ends_objects =
-        first.kind == Statement::Kind::commit && is_open_ && has_dropped_all_objects(options);
+    const bool ends_objects = first.kind == Statement::Kind::commit && transaction_.is_open() &&
+                              has_dropped_all_objects(options);
     std::optional<Outcome> local = run_locally(first);
-    if ((!local || (failure_ && LOCKSTEP_BUG(failed_transaction_prepares))) &&
+    if ((!local || (state() == State::failed && LOCKSTEP_BUG(failed_transaction_prepares))) &&
         recall(first, receiver, options)) {
       ++done;
       continue;
@@ -87,29 +88,33 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
     Batch batch{statements.subspan(done, size), receiver};
     outcome = run_batch(batch, options);
     done += size - batch.rest.size();
-    if (outcome && ends_objects) has_objects_ = has_lost_objects_ = false;
+    if (outcome && ends_objects) objects_ = Objects::none;
     // SQLite ignores foreign_keys inside a transaction.
-    const bool is_ignored = is_open_ && first.pragma == "foreign_keys";
+    const bool is_ignored = transaction_.is_open() && first.pragma == "foreign_keys";
     if (outcome && first.is_setting() && (!is_ignored || LOCKSTEP_BUG(client_keeps_ignored_pragma)))
       set_pragma(pragmas_, first);
   }
-  if (outcome && state() == State::idle && has_dropped_all_objects(options)) has_objects_ = false;
+  if (outcome && state() == State::idle && has_dropped_all_objects(options) && holds_objects())
+    objects_ = Objects::none;
   outcome.succeeded = done;
+  check_invariants();
   return outcome;
 }
 
 std::size_t Stream::batch_size(std::span<const Statement> statements,
                                const CallOptions& options) const {
   using enum Statement::Kind;
-  const bool has_begin = unsent_begin_ || (is_open_ && !began_with_savepoint_);
+  const Statement* const unsent_begin = transaction_.unsent_begin();
+  const bool is_first = unsent_begin != nullptr;
+  const bool has_begin =
+      is_first || (transaction_.is_open() && !transaction_.began_with_savepoint());
   // The first request of a transaction is repeated unseen. If it read and then wrote, it could lose
   // every race, and the caller would never learn that it should lock.
   const bool opens_snapshot =
-      unsent_begin_ && unsent_begin_->kind == begin_deferred && statements[0].kind == read;
+      is_first && unsent_begin->kind == begin_deferred && statements[0].kind == read;
   const std::size_t size_max =
-      std::max(kBatchStatementsMax, unsent_begin_ ? options.first_statements_max : 0);
-  const std::size_t bytes_max =
-      std::max(kBatchBytesMax, unsent_begin_ ? options.first_bytes_max : 0);
+      std::max(kBatchStatementsMax, is_first ? options.first_statements_max : 0);
+  const std::size_t bytes_max = std::max(kBatchBytesMax, is_first ? options.first_bytes_max : 0);
   std::size_t size = 0;
   std::size_t bytes = 0;
   for (const Statement& each : statements.first(std::min(statements.size(), size_max))) {
@@ -130,7 +135,7 @@ std::optional<Outcome> Stream::run_locally(const Statement& statement) {
     return Outcome{Outcome::Kind::error, Code::sqlite_misuse,
                    "the SQL has a zero byte; pass such a value as an argument"};
   if (state() == State::idle) {
-    uses_writer_ = false;
+    transaction_.reset();
     if (statement.kind == Kind::begin_deferred) {
       begin_later(statement);
     } else if (statement.kind == Kind::toggle) {
@@ -140,9 +145,10 @@ std::optional<Outcome> Stream::run_locally(const Statement& statement) {
     }
     return Outcome{};
   }
-  std::optional<Outcome> refusal = failure_;
+  std::optional<Outcome> refusal;
+  if (const Outcome* const failure = transaction_.failure()) refusal = *failure;
   const bool commits = statement.kind == Kind::commit;
-  if (statement.kind == Kind::rollback || (commits && (failure_ || !is_open_))) {
+  if (statement.kind == Kind::rollback || (commits && !transaction_.is_open())) {
     rollback();
     return commits && refusal ? refusal : Outcome{};
   }
@@ -155,23 +161,23 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
   const Kind first = batch.rest.front().kind;
   const bool was_in_transaction = state() == State::open;
   // The reads of a snapshot are valid whatever becomes of the COMMIT.
-  const bool ends_snapshot =
-      first == Kind::commit && was_in_transaction && !uses_writer_ && !has_objects_;
+  const bool ends_snapshot = first == Kind::commit && was_in_transaction &&
+                             !transaction_.uses_writer() && !holds_objects();
   batch.only_reads = std::ranges::all_of(
       batch.rest, [](const Statement& each) { return each.kind == Kind::read; });
-  if (is_open_) {
+  if (transaction_.is_open()) {
     batch.commits = (first == Kind::commit && !ends_snapshot) ||
-                    (first == Kind::release && began_with_savepoint_);
+                    (first == Kind::release && transaction_.began_with_savepoint());
   } else {
-    began_with_savepoint_ = first == Kind::savepoint && !unsent_begin_;
-    batch.commits = !unsent_begin_ && (first == Kind::read || first == Kind::write);
+    batch.commits = transaction_.is_idle() && (first == Kind::read || first == Kind::write);
   }
-  if (record_ &&
-      (ends_snapshot || record_->is_stale(cluster_.platform().now()) ||
-       !batch.rest.front().is_recordable || (batch.commits && record_->has_only_locked())))
-    record_.reset();
+  const Record* const record = transaction_.record();
+  if (record != nullptr &&
+      (ends_snapshot || record->is_stale(cluster_.platform().now()) ||
+       !batch.rest.front().is_recordable || (batch.commits && record->has_only_locked())))
+    transaction_.drop_record();
 
-  Call call(cluster_, options, cluster_id_);
+  Call call(cluster_, options, server_.cluster_id);
   const Reply reply = exchange(batch, call);
   if (reply.is_ok()) return {};
   if (ends_snapshot && reply.is_transient()) {
@@ -190,7 +196,7 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
     // A RELEASE may have been that of an inner savepoint, so only COMMIT is known to be the end.
     if (was_in_transaction && first != Kind::commit &&
         !LOCKSTEP_BUG(client_lost_transaction_continues))
-      failure_ = outcome;
+      transaction_.fail(outcome);
   }
   report_lost_objects(outcome);
   return outcome;
@@ -212,55 +218,65 @@ Outcome Stream::outcome_of(const Reply& reply, const Call& call) {
 }
 
 void Stream::report_lost_objects(Outcome& outcome) {
-  outcome.has_lost_objects = std::exchange(has_lost_objects_, false);
-  if (outcome.has_lost_objects)
-    outcome.message +=
-        ". The connection lost its TEMP objects and attached databases; create them again";
+  if (objects_ != Objects::lost) return;
+  objects_ = Objects::none;
+  outcome.has_lost_objects = true;
+  outcome.message +=
+      ". The connection lost its TEMP objects and attached databases; create them again";
 }
 
 // A connection that has dropped its last TEMP object can fail over again.
 bool Stream::has_dropped_all_objects(const CallOptions& options) {
-  if (!std::exchange(may_have_dropped_objects_, false) || !has_objects_) return false;
+  if (!std::exchange(may_have_dropped_objects_, false) || !holds_objects()) return false;
   bool has_none = false;
   const Outcome asked = run(
       Statement(kAnyObjectQuery),
       [&](StatementResult&& result) { has_none = result.rows.width() == 0; }, options);
-  has_lost_objects_ |= asked.has_lost_objects;
+  if (asked.has_lost_objects) objects_ = Objects::lost;
   return has_none;
 }
 
 void Stream::check_process() {
   const std::int64_t self = cluster_.platform().process_id();
   if (std::exchange(process_, self) == self) return;
-  if (is_open_)
-    failure_ = Outcome{Outcome::Kind::error, Code::transaction_aborted,
-                       "the transaction belongs to the parent of this process"};
+  if (transaction_.is_open() || server_.in_transaction)
+    transaction_.fail({Outcome::Kind::error, Code::transaction_aborted,
+                       "the transaction belongs to the parent of this process"});
   replace();
+}
+
+// These hold whenever a call returns. Within a call, the server's stream can be ahead of the
+// transaction's phase, or be replaced under it.
+void Stream::check_invariants() {
+  CHECK(transaction_.is_open() == server_.in_transaction);
+  CHECK(server_.baton || (!server_.in_transaction && !holds_objects() && !schema_version_));
+  if (const Record* const record = transaction_.record()) {
+    CHECK(!record->entries().empty());
+    CHECK(!holds_objects());  // A repeat would run without them.
+  }
 }
 
 void Stream::set_later(const Statement& setting) {
   set_pragma(pragmas_, setting);
-  set_pragma(unsent_pragmas_, setting);
+  set_pragma(server_.unsent_pragmas, setting);
 }
 
 void Stream::begin_later(const Statement& begin) {
-  unsent_begin_ = begin;
-  uses_writer_ = false;
+  transaction_.defer(begin);
 }
 
 void Stream::rollback() {
   check_process();
-  may_have_dropped_objects_ |= is_open_;
+  may_have_dropped_objects_ |= server_.in_transaction;
   end_on_server(false);
-  unsent_begin_.reset();
-  failure_.reset();
-  record_.reset();
+  transaction_.reset();
+  check_invariants();
 }
 
 void Stream::abandon() {
   check_process();
   // If the lost request has left a transaction open, the server ends it when it sees the old baton.
-  is_open_ = baton_.has_value();
+  server_.in_transaction = server_.baton.has_value();
   end_on_server(true);
   replace();
   rollback();
@@ -272,7 +288,8 @@ void Stream::close(Pragmas pragmas) {
   rollback();
   pragmas_ = std::move(pragmas);
   replace();
-  has_lost_objects_ = false;
+  objects_ = Objects::none;
+  check_invariants();
 }
 
 }  // namespace lockstep::client

@@ -19,8 +19,9 @@
 
 #include "client/stream/call.h"
 #include "client/stream/counter_state.h"
-#include "client/stream/record.h"
+#include "client/stream/outcome.h"
 #include "client/stream/statement_cache.h"
+#include "client/stream/transaction_state.h"
 
 namespace lockstep::client {
 
@@ -63,14 +64,14 @@ class Stream {
 
   [[nodiscard]] State state() const;
   // The transaction has been sent, unlike one that has only had a deferred BEGIN.
-  [[nodiscard]] bool is_open_on_server() const { return is_open_; }
+  [[nodiscard]] bool is_open_on_server() const { return server_.in_transaction; }
   // Unlike the SQL functions of the same names, these survive the loss of a node.
-  [[nodiscard]] const Counters& counters() const { return counters_.values(); }
+  [[nodiscard]] const Counters& counters() const { return server_.counters.values(); }
   [[nodiscard]] const Pragmas& pragmas() const { return pragmas_; }
   // The caller may rely on TEMP objects or attached databases.
-  [[nodiscard]] bool has_objects() const { return has_objects_ || has_lost_objects_; }
+  [[nodiscard]] bool has_objects() const { return objects_ != Objects::none; }
   // The node that ran the last statement knows the option c-api, so the counters are exact.
-  [[nodiscard]] bool has_c_api() const { return has_c_api_; }
+  [[nodiscard]] bool has_c_api() const { return server_.has_c_api; }
 
  private:
   using Sent = std::vector<const Statement*>;
@@ -81,6 +82,24 @@ class Stream {
     bool commits = false;
     bool only_reads = false;
   };
+  // The stream on the server, as of its last reply. A failed claim goes back to a copy of this.
+  struct ServerStream {
+    std::optional<std::string> baton;  // Without one, the next request opens a new stream.
+    std::optional<std::size_t> owner;  // The node that ran the last request.
+    std::string cluster_id;            // Its cluster, if the stream still exists.
+    Pragmas unsent_pragmas;
+    CounterState counters;
+    bool has_c_api = false;
+    bool in_transaction = false;  // The server may have a transaction for `baton`.
+  };
+  // The connection's TEMP objects and attached databases.
+  enum class Objects : std::uint8_t {
+    none,
+    held,  // The server's stream may have some, so no other stream can take its place unnoticed.
+    lost,  // They are gone, and the caller has not been told yet.
+  };
+
+  [[nodiscard]] bool holds_objects() const { return objects_ == Objects::held; }
 
   // These decide what to send, and what the caller is told (stream.cc).
   [[nodiscard]] std::size_t batch_size(std::span<const Statement> statements,
@@ -91,6 +110,7 @@ class Stream {
   void report_lost_objects(Outcome& outcome);
   bool has_dropped_all_objects(const CallOptions& options);
   void check_process();
+  void check_invariants();
 
   // These follow the server's stream, and replace it (stream_requests.cc).
   Reply exchange(Batch& batch, Call& call);
@@ -111,7 +131,7 @@ class Stream {
 
   // These continue a transaction on a new stream (stream_repeats.cc).
   std::string repeat(Call& call);
-  [[nodiscard]] bool can_claim() const;
+  [[nodiscard]] bool can_claim();
   bool claim(Call& call);
   Reply commit_again(const Sent& sent, Call& call);
   std::optional<std::string> send_record(Call& call, std::optional<std::size_t> lost_owner);
@@ -119,27 +139,14 @@ class Stream {
   Cluster& cluster_;
   StatementCache* const cache_;
   std::int64_t process_;
-  std::optional<std::string> baton_;
-  std::optional<std::size_t> owner_;  // The node that ran the last request.
-  std::string cluster_id_;            // Its cluster, if the server's stream still exists.
+  ServerStream server_;
+  TransactionState transaction_;
+  Objects objects_ = Objects::none;
   Pragmas pragmas_;
-  Pragmas unsent_pragmas_;
-  CounterState counters_;
   std::optional<std::int64_t> schema_version_;  // As of the last statement or description.
   bool has_deferred_keys_ = false;              // It has used PRAGMA defer_foreign_keys.
-  bool has_c_api_ = false;
-  bool has_objects_ = false;
-  bool has_lost_objects_ = false;
   bool may_have_dropped_objects_ = false;
   bool has_failed_keep_alive_ = false;
-
-  // These describe the current transaction.
-  std::optional<Statement> unsent_begin_;
-  bool is_open_ = false;          // The server may have a transaction for `baton_`.
-  std::optional<Record> record_;  // It has a value if the transaction can be repeated.
-  bool began_with_savepoint_ = false;
-  bool uses_writer_ = false;
-  std::optional<Outcome> failure_;
 };
 
 inline constexpr std::string_view kTransactionLost =

@@ -35,7 +35,7 @@ void Stream::note_schema_version(std::span<const Statement> own, const Reply& re
   const bool keeps_schema = reply.is_ok() ? std::ranges::all_of(own, is_transaction_control) ||
                                                 LOCKSTEP_BUG(own_change_keeps_version)
                                           : LOCKSTEP_BUG(failed_transaction_prepares);
-  if (baton_)
+  if (server_.baton)
     schema_version_ = reply.schema_version || !keeps_schema ? reply.schema_version : before;
 }
 
@@ -55,8 +55,8 @@ bool Stream::may_skip(const Statement& statement) const {
 
 // Returns "" if the stream knows no version, so that nothing is found or remembered.
 std::string Stream::scope() const {
-  if (!schema_version_ || cluster_id_.empty()) return {};
-  return scope_of(cluster_id_, *schema_version_, pragmas_);
+  if (!schema_version_ || server_.cluster_id.empty()) return {};
+  return scope_of(server_.cluster_id, *schema_version_, pragmas_);
 }
 
 }  // namespace lockstep::client

@@ -1,6 +1,5 @@
 // The part of Stream that continues a transaction on a new stream: as a claim while the fate of the
 // old stream is unknown, and as a plain repeat once that is lost.
-#include <tuple>
 #include <utility>
 
 #include "base/bugs.h"
@@ -11,56 +10,56 @@ namespace lockstep::client {
 
 // Returns "", or why the transaction cannot continue.
 std::string Stream::repeat(Call& call) {
-  const Counters seen = counters_.values();
+  const Counters seen = server_.counters.values();
   std::optional<std::string> obstacle;
   while (!obstacle) {
     replace();
-    counters_.note_new_stream(
-        LOCKSTEP_BUG(client_repeat_counts_twice) ? seen : record_->start().counters.values());
+    server_.counters.note_new_stream(LOCKSTEP_BUG(client_repeat_counts_twice)
+                                         ? seen
+                                         : transaction_.record()->start().counters.values());
     obstacle = call.wait() ? send_record(call, std::nullopt)
                            : "No node could repeat it within " + to_string(call.timeout());
   }
   if (obstacle->empty()) {
-    unsent_pragmas_.clear();
+    server_.unsent_pragmas.clear();
   } else {
     end_on_server(false);
     replace();
-    counters_.note_new_stream(seen);
+    server_.counters.note_new_stream(seen);
   }
   return *obstacle;
 }
 
-bool Stream::can_claim() const {
-  return is_open_ && owner_ && record_ && !record_->ticket().empty() && cluster_.size() > 1;
+bool Stream::can_claim() {
+  const Record* const record = transaction_.record();
+  return record != nullptr && server_.in_transaction && server_.owner &&
+         !record->ticket().empty() && cluster_.size() > 1;
 }
 
 // If the claim fails, the old stream is the current one again, because it may still be there.
 bool Stream::claim(Call& call) {
-  const auto link = [this] {
-    return std::tie(baton_, owner_, cluster_id_, unsent_pragmas_, counters_, has_c_api_, is_open_);
-  };
-  const auto old = std::apply([](const auto&... each) { return std::tuple(each...); }, link());
-  baton_ = record_->start().baton;
-  counters_ = record_->start().counters;
-  is_open_ = false;
-  if (send_record(call, owner_) == "") return true;
+  ServerStream old = server_;
+  const Record::Start& start = transaction_.record()->start();
+  server_.baton = start.baton;
+  server_.counters = start.counters;
+  server_.in_transaction = false;
+  if (send_record(call, server_.owner) == "") return true;
   end_on_server(false);
-  link() = old;
+  server_ = std::move(old);
   return false;
 }
 
 // Two streams have the transaction, and the commit of the old one is in doubt.
 Reply Stream::commit_again(const Sent& sent, Call& call) {
-  Pipeline request(baton_, sent);
+  Pipeline request(server_.baton, sent);
   request.may_commit_empty = LOCKSTEP_BUG(second_commit_stores_no_key);
   Reply reply = call.commit_again(request);
   if (!call.has_first_commit()) return reply;
   // Using the key up needs the writer, which a failed COMMIT can still hold.
-  const auto old = std::tuple(baton_, owner_, cluster_id_, unsent_pragmas_, counters_);
+  ServerStream old = server_;
   if (reply.baton) note_stream(sent, reply, call);
   end_on_server(false);
-  std::tie(baton_, owner_, cluster_id_, unsent_pragmas_, counters_) = old;
-  is_open_ = true;
+  server_ = std::move(old);
   return call.settle_both(request, reply);
 }
 
@@ -69,11 +68,12 @@ Reply Stream::commit_again(const Sent& sent, Call& call) {
 std::optional<std::string> Stream::send_record(Call& call, std::optional<std::size_t> lost_owner) {
   // A claim takes the writer at once, because its reads would otherwise wait for a leader.
   const Statement begin_immediate("BEGIN IMMEDIATE");
-  const Record::Start& start = record_->start();
+  Record& record = *transaction_.record();
+  const Record::Start& start = record.start();
   // The ticket and the stamps of a successful repeat replace the old ones.
   Record repeated(start);
   call.node.reset();
-  for (const Record::Entry& entry : record_->entries()) {
+  for (const Record::Entry& entry : record.entries()) {
     const bool is_first = repeated.entries().empty();
     Sent sent;
     if (is_first && !LOCKSTEP_BUG(client_repeat_omits_pragmas))
@@ -81,14 +81,14 @@ std::optional<std::string> Stream::send_record(Call& call, std::optional<std::si
         sent.push_back(&each);
     const std::size_t skipped = sent.size();
     for (const Statement& each : entry.statements) {
-      if (const std::string name = counters_.lost_in(each); !name.empty())
+      if (const std::string name = server_.counters.lost_in(each); !name.empty())
         return "The client cannot repeat it, because it calls " + name + "()";
       sent.push_back(&each);
     }
     if (lost_owner && is_first && sent[skipped]->kind == Statement::Kind::begin_deferred)
       sent[skipped] = &begin_immediate;
-    Pipeline request(baton_, sent);
-    if (lost_owner && is_first) request.add_claim(record_->ticket());
+    Pipeline request(server_.baton, sent);
+    if (lost_owner && is_first) request.add_claim(record.ticket());
     const Reply reply = !lost_owner ? call.send(request)
                         : is_first  ? call.open_claim(request, *lost_owner)
                                     : call.continue_claim(request);
@@ -100,15 +100,15 @@ std::optional<std::string> Stream::send_record(Call& call, std::optional<std::si
       end_on_server(false);
       return std::nullopt;
     }
-    if (!repeated.add(sent, reply, skipped, counters_.values().last_insert_rowid) ||
+    if (!repeated.add(sent, reply, skipped, server_.counters.values().last_insert_rowid) ||
         (repeated.entries().back().digest != entry.digest &&
          !LOCKSTEP_BUG(client_repeat_not_compared)))
       return "When the client repeated it, its results differed" +
              (reply.is_ok() ? "" : ": " + reply.message);
-    counters_.note(sent, reply, true);
+    server_.counters.note(sent, reply, true);
   }
   repeated.note_activity(cluster_.platform().now());
-  record_ = std::move(repeated);
+  record = std::move(repeated);
   return "";
 }
 
