@@ -87,6 +87,9 @@ def main():
                         help="record new scripts with that release's programs in $BIN")
     options = parser.parse_args()
     folder = options.releases.resolve()
+    if deleted := checksums.deleted_files(folder):
+        sys.exit(f"FAILED: Git history has {', '.join(deleted)}, but {folder} does not. Recorded "
+                 "files are never deleted, so restore them.")
     releases = [folder / options.record] if options.record else releases_with_programs(folder)
     for release in releases:
         try:

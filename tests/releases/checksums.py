@@ -1,4 +1,7 @@
 """Keeps a release's programs and results as they were recorded, by a list of their checksums."""
+import subprocess
+from pathlib import Path
+
 from corrections import CORRECTIONS, read_corrections
 from support import Failure, sha256
 
@@ -33,6 +36,24 @@ def verify(release, allow_new=False):
         for mark in read_corrections(path.parent):
             if not mark["file"].endswith(CORRECTABLE) or "/" in mark["file"]:
                 raise Failure(f"{path}: {mark['file']} is not a file of results in that folder")
+
+
+def deleted_files(folder):
+    """Returns the missing files of the releases that have ever had checksums.
+
+    A file can be deleted together with its checksum, so this asks Git. It finds nothing outside a
+    repository, and in a shallow clone only what its commits have had.
+    """
+    try:
+        log = subprocess.run(["git", "log", "--diff-filter=A", "--no-renames", "--name-only", "-z",
+                              "--relative", "--format=", "--", "."],
+                             cwd=folder, capture_output=True, text=True).stdout
+    except FileNotFoundError:
+        return []
+    added = {Path(name) for name in log.split("\0") if name}
+    return sorted(str(file) for file in added
+                  if Path(file.parts[0], CHECKSUMS) in added and file.name != CORRECTIONS
+                  and not (folder / file).exists())
 
 
 def list_new_files(release):
