@@ -19,7 +19,7 @@ sys.dont_write_bytecode = True
 from support import RELEASES  # noqa: E402
 import checksums  # noqa: E402
 from corrections import corrected  # noqa: E402
-from guides import LIBRARY_GUIDE, MOVE_GUIDE, follow  # noqa: E402
+from guides import FRAMEWORK_GUIDES, MOVE_GUIDE, follow  # noqa: E402
 from harness import BIN, Failure  # noqa: E402
 from library_table import TABLE, check_table  # noqa: E402
 from requirements import require_packages  # noqa: E402
@@ -28,7 +28,7 @@ from verdicts import WrongData  # noqa: E402
 
 # The slowest come first.
 PROGRAMS = [TABLE, MOVE_GUIDE, "recipes/*.sh", "shell/*.sh"]
-FRAMEWORK_PROGRAMS = [LIBRARY_GUIDE, "frameworks/*.sh"]
+FRAMEWORK_PROGRAMS = [*FRAMEWORK_GUIDES, "frameworks/*.sh"]
 PACKAGES = ["sqlite3", "ruby-activerecord", "ruby-sqlite3", "php-cli", "php-sqlite3"]
 JOBS = 4
 RECORDING_RUNS = 3

@@ -1,5 +1,6 @@
 """Uses a release's copies of its guides: saves their recipes as files, and runs their examples."""
 import os
+import re
 import shutil
 import sys
 import tempfile
@@ -13,7 +14,10 @@ sys.path.append(str(ROOT / "ci/docs"))
 from run_examples import (  # noqa: E402
     BLOCK, FILE_MARK, Example, choose_ports, passes, read_examples, with_marks)
 
-LIBRARY_GUIDE, MOVE_GUIDE = "guides/sqlite-library.txt", "guides/move-an-application.txt"
+MOVE_GUIDE = "guides/move-an-application.txt"
+FRAMEWORK_GUIDES = ["guides/rails.txt", "guides/laravel.txt", "guides/sqlite-library.txt"]
+# This page has no examples, only the recipes that Debian 12's Rails needs too.
+OLDER_FRAMEWORKS = "guides/older-frameworks.txt"
 # The library's guide expects these users on its second cluster.
 USERS = """[{"username": "app", "password": "change-me", "perms": ["query", "execute"]},
             {"username": "node", "password": "change-me-too", "perms": ["join"]},
@@ -22,18 +26,25 @@ USERS = """[{"username": "app", "password": "change-me", "perms": ["query", "exe
 
 def copy_skeleton(release, folder):
     shutil.copytree(release / "application", folder)
-    for name in "bootstrap/cache", "database", "db":
+    for name in "bootstrap/cache", "database", "db", "storage", "tmp":
         (folder / name).mkdir(parents=True)
 
 
-def make_application(release, folder):
-    """Makes a Rails and Laravel application that has the files of the library's guide."""
+def make_application(release, folder, pages="guides/*.txt"):
+    """Makes a Rails and Laravel application that has the files of the matching guides."""
     copy_skeleton(release, folder)
-    for marks, _, code in BLOCK.findall(corrected(release / LIBRARY_GUIDE)):
-        if mark := FILE_MARK.search(marks):
-            (folder / mark[2]).parent.mkdir(parents=True, exist_ok=True)
-            with (folder / mark[2]).open("a") as file:
-                file.write(code)
+    for page in sorted(release.glob(pages)):
+        for marks, _, code in BLOCK.findall(corrected(page)):
+            if mark := FILE_MARK.search(marks):
+                (folder / mark[2]).parent.mkdir(parents=True, exist_ok=True)
+                with (folder / mark[2]).open("w" if mark[1] else "a") as file:
+                    file.write(code)
+
+
+def for_debian_12(text):
+    """Skips the steps for Rails 8, and adds the step that OLDER_FRAMEWORKS gives Laravel 8."""
+    text = text.replace("<!-- Rails 8 -->", "<!-- not run -->")
+    return re.sub(r"^rm -f (database/database\.sqlite)$", r"\g<0>; touch \1", text, flags=re.M)
 
 
 def start_cluster(port, arguments):
@@ -42,11 +53,11 @@ def start_cluster(port, arguments):
 
 
 def follow(page, binaries):
-    """Runs the page's examples in an application without recipes, beside three nodes."""
+    """Runs the page's examples in an application without its recipes, beside three nodes."""
     with tempfile.TemporaryDirectory(prefix="lockstep-programs.",
                                      ignore_cleanup_errors=True) as name:
-        scratch, ports, text = Path(name), choose_ports(), corrected(page)
-        copy_skeleton(page.parents[1], scratch / "bank")
+        scratch, ports, text = Path(name), choose_ports(), for_debian_12(corrected(page))
+        make_application(page.parents[1], scratch / "bank", OLDER_FRAMEWORKS)
         (scratch / page.name).write_text(text)
         (scratch / "lockstep/build").mkdir(parents=True)
         (scratch / "lockstep/build/users.json").write_text(USERS)

@@ -36,14 +36,21 @@ def problem_of(scenario, runner):
     return None
 
 
+def cluster_of(scenario):
+    """Returns the size, flags and version that it needs. Release 0.6.0 has only the size."""
+    return scenario.nodes, getattr(scenario, "flags", ""), getattr(scenario, "cluster_version", 0)
+
+
 def problems_of(scenarios, schema, command, folder):
-    """All of `scenarios` have the same number of nodes."""
+    """All of `scenarios` need the same cluster."""
     folder.mkdir()
+    size, flags, version = cluster_of(scenarios[0])
     adapter, problems = Adapter([*command, folder / "app.db"], TIMEOUT), [None]
-    with closing(Nodes(folder, scenarios[0].nodes, schema, TIMEOUT, "")) as nodes:
+    with closing(Nodes(folder, size, schema, TIMEOUT, flags)) as nodes:
         try:
             for scenario in scenarios:
                 nodes.reset(after_failure=bool(problems[-1]))
+                nodes.await_version(version)
                 with closing(Runner(adapter, nodes, scenario.verbs_of(CLIENT), TIMEOUT)) as runner:
                     problems.append(problem_of(scenario, runner))
                 if problems[-1]:
@@ -63,10 +70,12 @@ def check_table(table, binaries):
         (scratch / table.name).write_text(corrected(table))
         schema, scenarios, _ = runpy.run_path(own / "table.py")["read_table"](scratch / table.name)
         scenarios = [each for each in scenarios if CLIENT not in each.skips]
+        groups = {}
+        for each in scenarios:
+            groups.setdefault(cluster_of(each), []).append(each)
         with ThreadPoolExecutor() as pool:
-            jobs = [pool.submit(problems_of, [each for each in scenarios if each.nodes == size],
-                                schema, command, scratch / f"nodes{size}")
-                    for size in {each.nodes for each in scenarios}]
+            jobs = [pool.submit(problems_of, group, schema, command, scratch / f"nodes{number}")
+                    for number, group in enumerate(groups.values())]
     if problems := [problem for job in jobs for problem in job.result()]:
         raise Failure("\n    ".join([f"{len(problems)} of {len(scenarios)} scenarios differ",
                                      *problems]))

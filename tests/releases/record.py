@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Records the fixtures of a new release: its data directories, archive, backup and interface,
-and the clients' table of scenarios.
+and the clients' scenarios that are new in it.
 
 The fixtures go to RELEASES/COMMIT, where COMMIT is what `lockstepd -version` reports. An existing
 release is never overwritten. The lists of the clients' interface need Go, tsc and the Python
@@ -14,6 +14,7 @@ import subprocess
 import sys
 import tarfile
 import tempfile
+import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
@@ -226,6 +227,19 @@ def record_midway(binaries, commit, release, fixture, first_port):
     raise Failure(f"every interrupted transaction left rows behind: {last_error}")
 
 
+def new_scenarios(releases):
+    """Returns today's table without the scenarios that an earlier release runs with all clients."""
+    text = (SCENARIOS / TABLE).read_text()
+    today = tomllib.loads(text)
+    tables = [tomllib.loads((adapter.parent / "clients" / TABLE).read_text())
+              for adapter in releases.glob("*/library")]
+    known = [scenario for table in tables for scenario in table["scenario"]
+             if all(table[key] == today[key] for key in ("schema", "terms"))]
+    parts = re.split(r"^(?=(?:#.*\n\n)?\[\[scenario]]$|\[generated]$)", text, flags=re.M)
+    return "".join(part for part in parts
+                   if tomllib.loads(part).get("scenario", [None])[0] not in known)
+
+
 def record(binaries, commit, target, first_port, skipped):
     with ThreadPoolExecutor(2) as pool:
         jobs = [pool.submit(record_midway if "midway" in fixture.name else record_fixture,
@@ -234,7 +248,7 @@ def record(binaries, commit, target, first_port, skipped):
     for job in jobs:
         job.result()
     (target / "clients").mkdir()
-    shutil.copy(SCENARIOS / TABLE, target / "clients")
+    (target / "clients" / TABLE).write_text(new_scenarios(target.parent))
     (target / "surface/flags").mkdir(parents=True)
     for name, lines in observe(binaries, skipped).items():
         folder = "surface/flags" if name.startswith("flags-") else "surface"

@@ -1,0 +1,4 @@
+<?php
+
+$sqlite = ['driver' => 'sqlite', 'database' => database_path('database.sqlite'), 'foreign_key_constraints' => true];
+return ['default' => 'sqlite', 'migrations' => 'migrations', 'connections' => ['sqlite' => $sqlite]];

@@ -1,0 +1,3 @@
+<?php
+
+// The guide adds its command here.
