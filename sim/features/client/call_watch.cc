@@ -36,6 +36,20 @@ void CallWatch::begin_call() {
   call_ = {};
 }
 
+// A forced recovery changes the cluster's ID before its first node has finished. The threads of a
+// process share that ID, so this thread can learn of the change without any request of its own.
+bool CallWatch::is_recovery_under_way() const {
+  return world_.raft_oracle().allows_recovery();
+}
+
+std::uint64_t CallWatch::troubles() const {
+  return troubles_ + world_.seen(Sign::recovered);
+}
+
+bool CallWatch::has_trouble_since(std::uint64_t earlier) const {
+  return troubles() != earlier || is_recovery_under_way();
+}
+
 void CallWatch::note_trouble() {
   ++troubles_;
   call_.was_settled = false;
@@ -62,7 +76,6 @@ void CallWatch::note_response(const client::Request& request, const client::Answ
     // If the client has sent the request only once, its node has lost the owner's response.
     ++troubles_;
   }
-  call_.has_other_cluster |= code == "WRONG_CLUSTER";
   call_.has_expired_key |= header_in(answer.headers, "x-lockstep-reason") == "key-expired";
   if (call_.first_trouble) note_calm(has_key);
 }
@@ -97,7 +110,7 @@ std::string CallWatch::objection_to_unknown(std::string_view message, Duration t
   if (!call_.first_trouble) return "every request got a response without a failure of the cluster";
   if (call_.was_settled) return "the last response to its key was a success";
   // The manual lets a key be forgotten when it expires, and with its cluster.
-  const bool is_replaced = (world_.seen(Sign::recovered) > 0 || call_.has_other_cluster) &&
+  const bool is_replaced = (is_recovery_under_way() || world_.seen(Sign::recovered) > 0) &&
                            message.contains("was replaced by");
   if ((call_.has_expired_key || is_replaced) &&
       excluded("unknown outcomes of keys that may be forgotten"))

@@ -21,8 +21,11 @@ class CallWatch {
   void note_failure();
   void note_response(const client::Request& request, const client::Answer& answer);
 
-  // The number of failures so far, and of responses that report a failure of the cluster.
-  [[nodiscard]] std::uint64_t troubles() const { return troubles_; }
+  // The number of failures so far, of responses that report a failure of the cluster, and of nodes
+  // that have finished a forced recovery.
+  [[nodiscard]] std::uint64_t troubles() const;
+  // Whether a connection may have lost its state since troubles() returned `earlier`.
+  [[nodiscard]] bool has_trouble_since(std::uint64_t earlier) const;
   // The call has got a stored response without a baton.
   [[nodiscard]] bool has_bare_replay() const { return call_.has_bare_replay; }
   // Returns why the call must not now end with the `message` of an unknown outcome, or "". The
@@ -45,9 +48,9 @@ class CallWatch {
     bool has_expired_key = false;
     bool has_full_disk = false;  // The last response to a key was SQLITE_FULL.
     bool has_bare_replay = false;
-    bool has_other_cluster = false;  // A node has responded with WRONG_CLUSTER.
   };
 
+  [[nodiscard]] bool is_recovery_under_way() const;
   void note_trouble();
   void note_calm(bool has_key);
   [[nodiscard]] std::optional<Term> undisturbed_term() const;

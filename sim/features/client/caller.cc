@@ -165,7 +165,8 @@ void Caller::judge(const client::Outcome& outcome, const Told& told,
   if (outcome.kind == OutcomeKind::cancelled)
     expect(kCauseRule, is_stopped || options.waiting.silence, "the caller has not cancelled it");
   if (told.is_refused || told.has_lost_objects)
-    expect(kCauseRule, is_stopped || troubles_at_start_ != watch_.troubles(),
+    expect(kCauseRule,
+           is_stopped || !troubles_at_start_ || watch_.has_trouble_since(*troubles_at_start_),
            "the connection lost its state, although no request has failed");
   if (outcome.kind != OutcomeKind::unknown) return;
   const Duration timeout =
