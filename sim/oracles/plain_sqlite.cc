@@ -167,6 +167,7 @@ struct PlainSqlite::State {
   KeyChoice choice;
   bool began = false;             // the request is one transaction, and is in it
   bool plans_may_change = false;  // by the last statement
+  bool has_analyzed = false;      // In this request or stream.
   bool was_reset_in_transaction = false;
   std::string insert_target;  // The table that the last statement inserts into, if any.
   std::string forbidden;      // why the last statement was not prepared
@@ -186,6 +187,7 @@ struct PlainSqlite::State {
                    const char*);
   void reset_schema();
   void forget_undone_schema();
+  void forget_undone_statistics();
   void read_before_emptying(sqlite3_stmt* statement) const;
   sql::StatementResult run_text(const wire::Command& command, const wire::Statement& text);
   sql::StatementResult read(const wire::Statement& select, int steps_max);
@@ -200,6 +202,7 @@ int PlainSqlite::State::watch(void* self, int action, const char* what, const ch
   const bool of_schema =
       action == SQLITE_ANALYZE || action == SQLITE_CREATE_INDEX || action == SQLITE_DROP_INDEX;
   if (of_schema) state.plans_may_change = true;
+  if (action == SQLITE_ANALYZE) state.has_analyzed = true;
   if (action == SQLITE_INSERT && state.insert_target.empty()) state.insert_target = what;
   // That a second one cannot begin, SQLite says itself.
   if (action != SQLITE_TRANSACTION || !state.began || lower(what) == "begin") return SQLITE_OK;
@@ -260,6 +263,14 @@ void PlainSqlite::State::forget_undone_schema() {
   if (!was_reset_in_transaction) return;
   must("SELECT 1 FROM sqlite_schema LIMIT 0");
   was_reset_in_transaction = in_transaction();
+}
+
+// ANALYZE does not change the schema cookie, so a connection keeps its statistics after a rollback.
+// The next request must plan with those in the file.
+void PlainSqlite::State::forget_undone_statistics() {
+  if (!std::exchange(has_analyzed, false)) return;
+  plans_may_change = false;
+  reset_schema();
 }
 
 // These commands of FTS5 keep the index's cookie only if the connection has read the index, and
@@ -398,6 +409,7 @@ sql::CommandResult PlainSqlite::run(const wire::Command& command, KeyChoice choi
   const sql::Counters counters{sqlite3_last_insert_rowid(s.db), lockstep_sqlite3_changes(s.db)};
   if (s.in_transaction()) result.error = s.end_transaction(command, result);
   s.forget_undone_schema();
+  s.forget_undone_statistics();
   set_counters(counters);
   if (!result.error.empty()) result.statements.clear();
   return result;
@@ -413,6 +425,7 @@ void PlainSqlite::run_in_stream(const wire::Command& command, KeyChoice choice) 
 void PlainSqlite::end_stream() {
   if (state_->in_transaction()) state_->must("ROLLBACK");
   state_->forget_undone_schema();
+  state_->forget_undone_statistics();
 }
 
 std::map<std::string, std::uint32_t> PlainSqlite::root_pages() {

@@ -109,6 +109,17 @@ TEST(Differential, a_rollback_undoes_schema_changes_from_before_a_change_of_inde
   }
 }
 
+// With the statistics of one row, SQLite would scan u in the order of k, and not use its index.
+TEST(Differential, statistics_that_were_rolled_back_do_not_affect_later_plans) {
+  Both both(false);
+  both.ask("execute", R"j(["CREATE TABLE u(k PRIMARY KEY, v, n UNIQUE) WITHOUT ROWID",
+                           "CREATE TABLE t(k, v)", "ANALYZE", "INSERT INTO u VALUES('a', 0, 2)"])j");
+  both.ask("execute?transaction", R"j(["ANALYZE", "INSERT INTO u VALUES('b', 0, 2)"])j");
+  both.ask("execute", R"j(["INSERT INTO u VALUES('b', 0, 1)",
+                           "INSERT INTO t SELECT k, v FROM u WHERE n < 3 RETURNING k"])j");
+  EXPECT_EQ(both.verdict(), "");
+}
+
 // ATTACH gives only the node a new connection. ANALYZE also makes plain SQLite reconnect to f.
 TEST(Differential, a_rebuilt_full_text_index_does_not_depend_on_the_age_of_the_connection) {
   for (const char* between : {R"(["ATTACH ':memory:' AS side"])", R"(["ANALYZE"])"}) {
