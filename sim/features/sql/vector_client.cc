@@ -76,6 +76,8 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
       return send("/db/execute", array_of({table->cleanup()}), [](const JsonCheck&) {});
     VectorTable& table = tables_[rng_.below(kTables)];
     if (rng_.chance(1, setting_.settled_value() == true ? 3 : 16)) return write_wrong_vector(table);
+    if (table.has_trigger() && rng_.chance(1, 5))
+      return send("/db/execute", array_of({table.failing_write()}), [](const JsonCheck&) {});
     const std::uint64_t choice = rng_.below(8);
     if (choice < 2) return write(table);
     const VectorTable::Search search = table.search();
@@ -87,10 +89,10 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   // The table and its index exist together or not at all, whichever writes fail.
   void write(VectorTable& table) {
     std::vector<std::string> statements = table.schema();
+    const std::string changes = fmt::format("/results/{}/rows_affected", statements.size());
     statements.push_back(table.write());
-    send("/db/execute?transaction", array_of(statements), [this](const JsonCheck& body) {
-      writes_ += body.number("/results/3/rows_affected") > 0 ? 1 : 0;
-    });
+    send("/db/execute?transaction", array_of(statements),
+         [this, changes](const JsonCheck& body) { writes_ += body.number(changes) > 0 ? 1 : 0; });
   }
 
   // The statement runs alone, in a request's transaction, or in a transaction that commits even if

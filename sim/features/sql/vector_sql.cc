@@ -16,16 +16,23 @@ VectorTable::VectorTable(std::string name, Rng rng)
       size_(one_of<std::size_t>(rng_, {3, 3, 16, 37})),
       is_l2_(type_ != "1bit" && rng_.chance(1, 2)),
       has_rowid_(rng_.chance(3, 4)),
-      condition_(one_of<const char*>(rng_, {"", "", "id % 3 > 0", "x < y OR z = 0"})) {}
+      condition_(one_of<const char*>(rng_, {"", "", "id % 3 > 0", "x < y OR z = 0"})),
+      has_trigger_(rng.derive("trigger").chance(1, 3)) {}
 
 std::vector<std::string> VectorTable::schema() const {
-  return {
+  std::vector<std::string> statements = {
       "CREATE TABLE IF NOT EXISTS vec_found(id INTEGER PRIMARY KEY, ids)",
       fmt::format("CREATE TABLE IF NOT EXISTS {}(id INTEGER PRIMARY KEY, x, y, z, is_wrong, "
                   "v F{}_BLOB({})){}",
                   name_, type_, size_, has_rowid_ ? "" : " WITHOUT ROWID"),
       fmt::format("CREATE INDEX IF NOT EXISTS {0}_idx ON {0}(libsql_vector_idx(v{1})){2}{3}", name_,
                   is_l2_ ? ", 'metric=l2'" : "", condition_.empty() ? "" : " WHERE ", condition_)};
+  if (has_trigger_)
+    statements.push_back(fmt::format(
+        "CREATE TRIGGER IF NOT EXISTS {0}_fails BEFORE UPDATE OF x ON {0} WHEN new.x > 2 "
+        "BEGIN INSERT OR FAIL INTO vec_found VALUES(new.x, 0), (new.x, 1); END",
+        name_));
+  return statements;
 }
 
 // The few values give duplicates and ties.
@@ -62,6 +69,10 @@ std::string VectorTable::wrong_write() {
   for (std::uint64_t rows = rng_.below(3); rows > 0; --rows) text.append(row()).append(", ");
   const std::uint64_t id = 3 * rng_.below(60) + 1;
   return text + fmt::format("({}, 0, 0, 0, {}, {})", id, ++wrong_vectors_, wrong_vector({}));
+}
+
+std::string VectorTable::failing_write() {
+  return fmt::format("UPDATE {} SET x = {}", name_, rng_.between(3, 1'000));
 }
 
 std::string VectorTable::cleanup() const {

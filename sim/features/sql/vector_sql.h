@@ -30,6 +30,10 @@ class VectorTable {
   std::string write();
   // It writes some right rows, and last a wrong one that is in the index.
   std::string wrong_write();
+  [[nodiscard]] bool has_trigger() const { return has_trigger_; }
+  // The trigger fails halfway, and SQLite keeps a row that no count of changes includes.
+  // Precondition: has_trigger().
+  std::string failing_write();
   [[nodiscard]] std::string cleanup() const;  // It deletes the wrong rows.
   Search search();
 
@@ -54,6 +58,7 @@ class VectorTable {
   bool is_l2_;
   bool has_rowid_;
   std::string condition_;  // Of a partial index.
+  bool has_trigger_;
   std::uint64_t wrong_vectors_ = 0;
 };
 

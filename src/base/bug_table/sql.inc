@@ -72,5 +72,7 @@
 {"search_ignores_where", "a vector search ignores the WHERE clause of a partial index"},
 {"vector_check_skips_streams", "a stream's transaction ignores the setting check_vectors"},
 {"refused_vector_kept", "a statement that is refused for a wrong vector keeps its rows"},
+{"vector_check_drops_kept_rows",
+ "with check_vectors, the rows that a trigger's OR FAIL statement has kept are rolled back"},
 {"old_schema_kept", "a reader prepares and describes statements with the schema that it last saw"},
 {"stream_settings_leak", "the PRAGMAs of a stream stay set for the next user of the connection"},

@@ -93,12 +93,14 @@ Result<VectorGuard::Ending> VectorGuard::end(Ending ending, bool has_savepoint) 
 // Does what SQLite does at the end of a statement in autocommit mode, where only FAIL keeps rows
 // after an error. Within a transaction, some other errors leave a part of the statement behind,
 // such as a wrong type in a STRICT table. For any other constraint, SQLite has undone what it must.
+// The counts of changes omit the rows that a trigger's failed statement has kept.
 Result<VectorGuard::Ending> VectorGuard::end_own_transaction(Ending ending) {
   if (!connection_.in_transaction()) return ending;
   sqlite3* const db = connection_.handle();
   const bool may_keep_rows = (ending.code & 0xff) == SQLITE_CONSTRAINT &&
                              ending.code != SQLITE_CONSTRAINT_DATATYPE &&
-                             sqlite3_total_changes64(db) != changes_before_;
+                             !(LOCKSTEP_BUG(vector_check_drops_kept_rows) &&
+                               sqlite3_total_changes64(db) == changes_before_);
   if (ending.error.empty() || may_keep_rows) {
     TRY_ASSIGN(std::optional<std::string> error, connection_.try_run(HostSql::commit));
     if (!error) return ending;

@@ -173,7 +173,11 @@ TEST_F(VectorCheck, other_errors_have_the_same_effect_as_without_the_setting) {
       "CREATE TABLE typed(n INT, text TEXT) STRICT",
       "INSERT INTO typed VALUES(1, '5'), (2, 'five')",
       ("CREATE TRIGGER t BEFORE INSERT ON docs WHEN new.id = 9 BEGIN "
-       "INSERT INTO typed VALUES(9, 'tried'); SELECT RAISE(FAIL, 'nine'); END")};
+       "INSERT INTO typed VALUES(9, 'tried'); SELECT RAISE(FAIL, 'nine'); END"),
+      // SQLite keeps the first row, and counts it nowhere.
+      "CREATE TABLE audit(n UNIQUE)",
+      ("CREATE TRIGGER u BEFORE INSERT ON docs WHEN new.id = 8 BEGIN "
+       "INSERT OR FAIL INTO audit VALUES(8), (8); END")};
   Rig off;
   Rig on;
   off.run(schema);
@@ -183,7 +187,7 @@ TEST_F(VectorCheck, other_errors_have_the_same_effect_as_without_the_setting) {
         "INSERT OR FAIL INTO docs(id) VALUES(3), (1), (4)", "INSERT INTO docs(id) VALUES(9)",
         "INSERT OR ROLLBACK INTO docs(id) VALUES(5), (1)", "INSERT INTO docs(id) VALUES(6), ('x')",
         "INSERT INTO child VALUES(1), (77)", "INSERT INTO child VALUES(77) RETURNING doc",
-        "UPDATE typed SET n = text", "DELETE FROM docs"}) {
+        "INSERT INTO docs(id) VALUES(8)", "UPDATE typed SET n = text", "DELETE FROM docs"}) {
     const std::vector<Text> texts = {sql, "SELECT last_insert_rowid(), changes(), total_changes()"};
     const Options options{.kind = wire::CommandKind::request, .foreign_keys = true};
     EXPECT_EQ(on.batch({checked(texts, options)}).at(0), off.run(texts, options)) << sql;
