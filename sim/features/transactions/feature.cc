@@ -5,6 +5,7 @@
 #include "sim/features/transactions/hrana_clients.h"
 #include "sim/features/transactions/program_workload.h"
 #include "sim/features/transactions/queue_drill.h"
+#include "sim/features/transactions/retry_drill.h"
 #include "sim/features/transactions/slow_forwards.h"
 #include "sim/machine/util/draws.h"
 #include "sim/world/life/transaction_settings.h"
@@ -73,11 +74,16 @@ Feature transactions_feature() {
        [](World& world, TimePoint until) { world.part<ProgramWorkload>().start(until); }},
       {"slow_forwards", has_slow_forwards, start_slow_forwards},
   };
-  // Both drills are short and need the same cluster, so they share their seeds.
+  // These drills are short and can use the same cluster, so they share their seeds.
   feature.drills = {
-      {"queue_drill", 10, 1, [](Rng&, Swarm& swarm) { swarm.drills.emplace("c_api_drill"); },
+      {"queue_drill", 10, 1,
+       [](Rng& rng, Swarm& swarm) {
+         swarm.drills.emplace("c_api_drill");
+         add_retry_drill(rng, swarm);
+       },
        run_queue_drill},
       {"c_api_drill", 0, 1, nullptr, run_c_api_drill},
+      {"retry_drill", 0, 2, nullptr, run_retry_drill},
   };
   return feature;
 }

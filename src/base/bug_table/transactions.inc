@@ -22,6 +22,8 @@
 {"snapshot_moves", "a read-only transaction sees commits that came after its first read"},
 {"idle_transaction_kept", "a frozen client holds the writer beyond the idle timeout"},
 {"repeat_skips_failures", "a statement that failed is left out of its transaction's record"},
+{"unrecorded_transaction_continues",
+ "a transaction that cannot be repeated loses its earlier statements when a step is sent again"},
 {"attempt_term_ignored", "a leader accepts an attempt that names an earlier term"},
 {"reserved_key_unchecked", "a recorded rowid is used again although another row has taken it"},
 {"keys_not_reserved", "two open transactions are told the same new rowid"},

@@ -338,6 +338,10 @@ void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
     guest.has_lost_connection = true;
     proposer_.execution().close_stream(guest.id);
   }
+  // The executor has undone the transaction, and a repeat would continue without its statements.
+  if (guest.transaction && !guest.transaction->can_repeat() &&
+      !(hold.is_given_up && LOCKSTEP_BUG(unrecorded_transaction_continues)))
+    drop_transaction(guest);
   if (!answer && !hold.is_given_up) on_hold_lost(guest, answer.error(), was_granted);
   if (!guest.running || guest.running->is_confirming) return erase_if_done(guest);
   if (guest.failure) return reply(guest, failed_step(*guest.failure));
@@ -366,7 +370,6 @@ void StepServer::on_hold_lost(Guest& guest, const Error& error, bool was_granted
                          .is_transient = is_passing,
                          .reason = outcome_of_write(error).reason});
   if (!guest.transaction) return;
-  if (!guest.transaction->can_repeat()) return drop_transaction(guest);
   if (was_granted) guest.transaction->cause = Cause::fault;
   if (was_granted && error.code == Errc::refused && guest.recorded_step != 0 &&
       guest.transaction->is_locking)

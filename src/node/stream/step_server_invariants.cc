@@ -1,6 +1,7 @@
 // What holds for the StepServer between two events.
 #include <algorithm>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "node/stream/step_server_guest.h"
 
@@ -38,6 +39,9 @@ void StepServer::check_invariants() const {
   for (const auto& [id, guest] : guests_) {
     CHECK(!guest->transaction || (term_ && !guest->failure));
     CHECK(!guest->transaction || guest->transaction->rows.size() <= sql::kChangedRowsMax());
+    // A transaction without a complete record exists only on the writer.
+    CHECK(!guest->transaction || guest->transaction->can_repeat() || guest->hold ||
+          LOCKSTEP_BUG(unrecorded_transaction_continues));
     CHECK(!guest->has_undecided_claim() || (guest->running && !guest->running->has_started));
     // Each step has exactly one thing that will move it on.
     const auto queued = std::ranges::count(collected_, id) + std::ranges::count(row_waiters_, id);

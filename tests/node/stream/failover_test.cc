@@ -8,8 +8,9 @@ class Failover : public StreamScenario {
  protected:
   static constexpr const char* kInsert = "INSERT INTO t(v) VALUES('new') RETURNING k";
 
-  void begin_at_follower(const node::StreamOptions& options = {}) {
-    begin_streams(options);
+  void begin_at_follower(const node::StreamOptions& options = {},
+                         const Swarm& swarm = with_small_entries()) {
+    begin_streams(options, swarm);
     owner_ = (leader_ + 1) % 3;
     other_ = (leader_ + 2) % 3;
     ASSERT_TRUE(converge(*world, seconds(10)));
@@ -182,6 +183,25 @@ TEST_F(Failover, a_transaction_that_cannot_be_recorded_is_aborted) {
   ASSERT_EQ(run_all(id, {"BEGIN", kInsert}), "ok | 3");
   replace_leader();
   EXPECT_EQ(run_all(id, {kInsert, "COMMIT", "SELECT v FROM t"}), "aborted | aborted | a,b");
+}
+
+// The leader gets a step and its retry at once, and rolls back to stop the first of them.
+TEST_F(Failover, a_retry_that_meets_its_running_step_never_commits_half_a_transaction) {
+  Swarm swarm = with_small_entries();
+  swarm.tunables["step_timeout"] = Duration(milliseconds(40)).count();
+  begin_at_follower({.recorded_bytes_max = 1'000}, swarm);
+  const auto run_with_retry = [&](const std::string& first_write) {
+    const auto id = open();
+    EXPECT_EQ(run_all(id, {"BEGIN", first_write}), "ok | ok");
+    world->pause(leader_, milliseconds(150));
+    const std::string reply = run(id, "UPDATE t SET v = v || '+' WHERE k = 2");
+    return reply + " | " + run(id, "COMMIT");
+  };
+  EXPECT_EQ(run_with_retry("UPDATE t SET v = 'short' WHERE k = 1"), "ok | ok");
+  EXPECT_EQ(values(), "short,b+");
+  EXPECT_EQ(run_with_retry("UPDATE t SET v = 'long' WHERE k = 1 -- " + std::string(1'000, 'x')),
+            "aborted | aborted");
+  EXPECT_EQ(values(), "short,b+");
 }
 
 TEST_F(Failover, a_stopping_leader_waits_for_the_commit_of_a_large_transaction) {

@@ -1,0 +1,17 @@
+// The retry drill pauses the leader in the middle of a follower's transaction, so that the leader
+// can get a statement and its retry together. A transaction that fits its record must survive that.
+// One that does not may fail, but never commits in part.
+#pragma once
+
+#include "base/rng.h"
+
+namespace lockstep::sim {
+
+class World;
+struct Swarm;
+
+// Adds the drill to a seed, with the limits that it needs.
+void add_retry_drill(Rng& rng, Swarm& swarm);
+void run_retry_drill(World& world);
+
+}  // namespace lockstep::sim
