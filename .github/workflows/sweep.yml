@@ -32,14 +32,13 @@ jobs:
       - name: Build the simulator
         run: |
           git config --global --add safe.directory "$PWD"
-          ci/setup default-tests
           ci/build lockstep-sim
       - name: Run the seeds
         run: |
           first=$((10 ** 10 + GITHUB_RUN_NUMBER * SEEDS))
           build/release/bin/lockstep-sim --seeds "$first..$((first + SEEDS - 1))" --shard "$SHARD" \
             --record record.json --failures failures
-      - name: Keep the record and the failure reports
+      - name: Keep the record, the failure reports and their plans
         if: always()
         uses: actions/upload-artifact@v7
         with:
