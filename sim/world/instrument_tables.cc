@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,30 +16,45 @@
 namespace lockstep::sim {
 namespace {
 
-// The positions of a table's rows, sorted by the hashes of their names.
+// The positions of a table's rows, by the hashes of their names. Every use of a tunable searches
+// it, so it is a sparse table with linear probing.
 class NameIndex {
  public:
   template <class Row>
-  explicit NameIndex(std::span<const Row> rows) {
-    for (std::size_t i = 0; i < rows.size(); ++i)
-      entries_.emplace_back(static_cast<std::uint64_t>(bug_named(rows[i].name)), i);
-    std::ranges::sort(entries_);
-    CHECK(std::ranges::adjacent_find(entries_, {}, &Entry::first) == entries_.end());
+  explicit NameIndex(std::span<const Row> rows) : slots_(std::bit_ceil(4 * rows.size() + 1)) {
+    for (std::size_t i = 0; i < rows.size(); ++i) {
+      const auto hash = static_cast<std::uint64_t>(bug_named(rows[i].name));
+      auto& slot = slots_[slot_of(hash)];
+      CHECK(!slot);
+      slot = Entry{.hash = hash, .position = i};
+    }
   }
 
   [[nodiscard]] std::size_t position(const InstrumentName& name) const {
-    const auto found = std::ranges::lower_bound(entries_, name.hash, {}, &Entry::first);
-    if (found == entries_.end() || found->first != name.hash) {
+    const auto& slot = slots_[slot_of(name.hash)];
+    if (!slot) {
       const std::string text =
           "a tunables.inc or defences.inc has a row for " + std::string(name.text);
       check_failed(text.c_str(), __FILE__, __LINE__);
     }
-    return found->second;
+    return slot->position;
   }
 
  private:
-  using Entry = std::pair<std::uint64_t, std::size_t>;
-  std::vector<Entry> entries_;
+  struct Entry {
+    std::uint64_t hash;
+    std::size_t position;
+  };
+
+  // The slot that has this hash, or else the empty one in which it belongs.
+  [[nodiscard]] std::size_t slot_of(std::uint64_t hash) const {
+    for (std::size_t at = hash;; ++at) {
+      at &= slots_.size() - 1;
+      if (const auto& slot = slots_[at]; !slot || slot->hash == hash) return at;
+    }
+  }
+
+  std::vector<std::optional<Entry>> slots_;
 };
 
 // First draws the number of binary digits, so that small values are as common as large ones.

@@ -354,5 +354,20 @@ LogIndex Node::applied() const {
 wire::HashPoint Node::newest_hash() const {
   return state_->comparison.newest();
 }
+bool Node::is_ready() const {
+  return state_->is_ready();
+}
+bool Node::is_removed() const {
+  return state_->joiner.was_removed();
+}
+std::uint64_t Node::wal_bytes() const {
+  return state_->snapshotter.wal_bytes();
+}
+LogIndex Node::durable() const {
+  return state_->snapshotter.durable();
+}
+std::uint64_t Node::snapshots() const {
+  return state_->snapshotter.made();
+}
 
 }  // namespace lockstep::node

@@ -168,6 +168,12 @@ class Node {
   [[nodiscard]] LogIndex applied() const;
   // The newest index at which the database's hash is known; index 0: none.
   [[nodiscard]] wire::HashPoint newest_hash() const;
+  // Single members of status(), for oracles that look after every step.
+  [[nodiscard]] bool is_ready() const;
+  [[nodiscard]] bool is_removed() const;
+  [[nodiscard]] std::uint64_t wal_bytes() const;
+  [[nodiscard]] LogIndex durable() const;
+  [[nodiscard]] std::uint64_t snapshots() const;
 
  private:
   struct State;

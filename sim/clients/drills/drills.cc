@@ -33,16 +33,7 @@ Swarm draw_healthy_cluster(Rng& rng, std::size_t voters_min) {
   return swarm;
 }
 
-}  // namespace
-
-void vary_sizes(Rng& rng, Swarm& swarm) {
-  swarm.node.log_keep_entries = one_of(rng, {0U, 2U, 20U, 10'240U});
-  draw_tunables(rng.derive("tunables"), swarm);
-  for (const TunableRow& row : tunable_rows())
-    if (row.is_disruptive) swarm.tunables.erase(std::string(row.name));
-}
-
-Swarm draw_sweep_swarm(std::uint64_t seed) {
+Swarm draw_drill_or_seed_swarm(std::uint64_t seed) {
   Swarm swarm = draw_seed_swarm(seed);
   if (swarm.kind() == SeedKind::service) return swarm;
   Rng rng = Rng(seed).derive("drill");
@@ -57,6 +48,23 @@ Swarm draw_sweep_swarm(std::uint64_t seed) {
       }
       left -= drill.per_1000;
     }
+  return swarm;
+}
+
+}  // namespace
+
+void vary_sizes(Rng& rng, Swarm& swarm) {
+  swarm.node.log_keep_entries = one_of(rng, {0U, 2U, 20U, 10'240U});
+  draw_tunables(rng.derive("tunables"), swarm);
+  for (const TunableRow& row : tunable_rows())
+    if (row.is_disruptive) swarm.tunables.erase(std::string(row.name));
+}
+
+Swarm draw_sweep_swarm(std::uint64_t seed) {
+  Swarm swarm = draw_drill_or_seed_swarm(seed);
+  // In production a restarted member falls quiet after 15 s, which is longer than most of its lives
+  // here. The other seeds keep it asking for 200 s.
+  if (Rng(seed).derive("stranger search").chance(7, 8)) swarm.node.stranger_search_max = seconds(3);
   return swarm;
 }
 

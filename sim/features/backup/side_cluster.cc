@@ -195,7 +195,7 @@ std::uint64_t SideCluster::vacuums() const {
 
 void SideCluster::after_step(Machine& machine) {
   const std::size_t index = machine.number();
-  if (ready_starts_[index] == machine.starts() || !machine.node().status().ready) return;
+  if (ready_starts_[index] == machine.starts() || !machine.node().is_ready()) return;
   ready_starts_[index] = machine.starts();
   site_.queue.after({}, [this, index, start = machine.starts()] {
     if (on_ready && machines_[index]->running() && machines_[index]->starts() == start)

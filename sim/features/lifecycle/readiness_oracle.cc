@@ -29,7 +29,7 @@ void ReadinessOracle::follow(Seen& seen, const Machine& machine, const Machine* 
 void ReadinessOracle::look(TimePoint now, const Machine& machine, const Machine* leader) {
   Seen& seen = seen_[machine.number()];
   follow(seen, machine, leader);
-  const bool is_ready = machine.node().status().ready;
+  const bool is_ready = machine.node().is_ready();
   seen.was_ready = seen.was_ready || is_ready;
   if (!seen.was_ready) return;
   violations_.judged(kReadinessWrong);

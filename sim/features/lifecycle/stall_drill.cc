@@ -100,7 +100,7 @@ class StallDrill {
   // The oracle reads the node's status, but a load balancer reads /readyz.
   void check_readyz(std::size_t follower) {
     const Machine& machine = world_.machine(follower);
-    const auto is_unready = [&] { return machine.running() && !machine.node().status().ready; };
+    const auto is_unready = [&] { return machine.running() && !machine.node().is_ready(); };
     if (!is_unready()) return;
     const Exchange exchange =
         send(follower, {.method = "GET", .target = "/readyz", .headers = {}, .body = {}});

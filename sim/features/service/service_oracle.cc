@@ -38,7 +38,7 @@ void ServiceOracle::start(TimePoint until) {
   // restarts. So the size is watched at every step.
   world_.on_step.listen([this](const Machine& machine) {
     if (is_healthy(machine.number()) &&
-        machine.node().status().wal_bytes >= world_.swarm().node.wal_bytes_max / 2)
+        machine.node().wal_bytes() >= world_.swarm().node.wal_bytes_max / 2)
       may_drain_until_ = world_.now() + kWalDrainLimit;
   });
   tick();
@@ -256,8 +256,9 @@ void ServiceOracle::watch_wal() {
   const std::uint64_t bound = world_.swarm().disturbed == Disturbed::nothing ? limit : 2 * limit;
   for (std::size_t i = 0; i < world_.size(); ++i) {
     if (!is_healthy(i) || !world_.machine(i).running()) continue;
-    const node::NodeStatus status = world_.machine(i).node().status();
     world_.violations().judged(kWalTooLarge);
+    if (world_.machine(i).node().wal_bytes() <= bound) continue;
+    const node::NodeStatus status = world_.machine(i).node().status();
     if (status.wal_bytes <= bound + status.pages * kWalFrameBytes) continue;
     world_.violations().report(
         world_.now(), kWalTooLarge,
@@ -281,7 +282,7 @@ void ServiceOracle::judge_delay(const Call& call) {
                   call.failover ? ", a failover" : ""));
 }
 
-void ServiceOracle::report_failure(Rule rule, const Call& call, const Exchange& exchange) {
+void ServiceOracle::report_failure(PlacedRule rule, const Call& call, const Exchange& exchange) {
   const api::Response& response = exchange.response;
   // A baton comes first, and says nothing.
   const std::size_t results = response.body.find("\"results\"");

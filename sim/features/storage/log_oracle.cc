@@ -58,24 +58,24 @@ void LogOracle::after_step(TimePoint now, const Machine& machine) {
   if (is_same_process && now < seen.next_sample) return;
   seen.next_sample = now + kLogSampleInterval;
   static_assert(excluded("the state of the Raft core"));
-  const node::NodeStatus status = machine.node().status();
-  if (seen.retained) seen.retained = std::min(*seen.retained, status.durable);
+  const node::Node& node = machine.node();
+  if (seen.retained) seen.retained = std::min(*seen.retained, node.durable());
   // An operator's snapshot may ask for more trailing entries. So may the automatic one that is
   // under way at that moment, so one long log is no violation.
   static_assert(excluded("one long Raft log"));
-  if (is_same_process && status.durable > seen.durable &&
-      status.snapshots == seen.requested_snapshots) {
+  if (is_same_process && node.durable() > seen.durable &&
+      node.snapshots() == seen.requested_snapshots) {
     violations_.judged(kLogTooLong);
-    const std::string text = excess(machine.number(), status);
+    const std::string text = excess(machine.number(), node.status());
     if (std::exchange(seen.was_too_long, !text.empty()) && !text.empty())
       violations_.report(now, kLogTooLong, machine.name() + ": " + text);
-  } else if (!is_same_process || status.snapshots != seen.requested_snapshots) {
+  } else if (!is_same_process || node.snapshots() != seen.requested_snapshots) {
     seen.was_too_long = false;
   }
-  if (seen.retained) age_retention(seen, machine.node().core());
-  seen.durable = status.durable;
-  seen.commit = status.commit;
-  seen.requested_snapshots = status.snapshots;
+  if (seen.retained) age_retention(seen, node.core());
+  seen.durable = node.durable();
+  seen.commit = node.core().commit();
+  seen.requested_snapshots = node.snapshots();
 }
 
 }  // namespace lockstep::sim

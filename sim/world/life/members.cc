@@ -110,7 +110,7 @@ void World::restart_removed() {
     if (swarm_.asks_for_grounds && lives_[i].may_find_damage() && machines_[i]->repairing() &&
         was_removed(*this, *machines_[i]) && excluded("nodes that cannot repair themselves"))
       lose_disk(i, milliseconds(1), true);
-    const bool removed = machines_[i]->running() && machines_[i]->node().status().removed;
+    const bool removed = machines_[i]->running() && machines_[i]->node().is_removed();
     // A removed node joins again only when it is restarted.
     if (!removed || !excluded("removed nodes left running")) continue;
     lives_[i].told_to_join = true;

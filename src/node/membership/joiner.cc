@@ -222,8 +222,9 @@ void Joiner::look_for_strangers() {
     return listener_.failed({Errc::refused, "could not join the cluster: " + why});
   }
   // Others may belong to this cluster and answer, and one of them not.
-  looks_for_strangers_ =
-      now - began_ <= options_.join_interval * options_.join_attempts || !rivals().empty();
+  const Duration search = std::min<Duration>(options_.join_interval * options_.join_attempts,
+                                             options_.stranger_search_max);
+  looks_for_strangers_ = now - began_ <= search || !rivals().empty();
   if (!looks_for_strangers_ && answers_ == 0 && foreign_because_.empty())
     env_.log.write(LogLevel::warning, "join",
                    "no -join address responded; this node continues as a member of the cluster "
