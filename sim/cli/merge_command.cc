@@ -73,6 +73,7 @@ void add_record(SweepRecord& sum, const SweepRecord& part) {
   if (part.done.empty()) return;
   sum.warnings = sum.done.empty() ? part.warnings : common_warnings(sum.warnings, part.warnings);
   sum.done.add(part.done);
+  sum.cpu_time_us += part.cpu_time_us;
   for (const auto& [invariant, group] : part.failures) sum.failures[invariant].add(group);
   for (const auto& [table, numbers] : part.counts)
     for (const auto& [name, number] : numbers) sum.counts[table][name] += number;
@@ -117,6 +118,10 @@ Status write_merged(const std::string& path, const SweepRecord& merged) {
   return writer.write(merged);
 }
 
+std::string named_seeds(const SeedSet& seeds) {
+  return (seeds.count() == 1 ? "seed " : "seeds ") + seeds.text();
+}
+
 std::string merged_text(const SweepRecord& record, const SweepReport& totals, bool lacks_coverage,
                         bool stats) {
   std::string text = fmt::format("lockstep-sim {}{}{}\n{}", describe(record.build),
@@ -131,10 +136,12 @@ std::string merged_text(const SweepRecord& record, const SweepReport& totals, bo
     text +=
         coverage_line({record.never_reached.begin(), record.never_reached.end()}, lacks_coverage);
   for (const auto& [position, warning] : record.warnings) text += "warning: " + warning + "\n";
-  for (const auto& [invariant, group] : record.failures)
+  for (const auto& [invariant, group] : record.failures) {
     text +=
-        fmt::format("{}: {} {}\n  replay: {}\n", invariant,
-                    group.seeds.count() == 1 ? "seed" : "seeds", group.seeds.text(), group.replay);
+        fmt::format("{}: {}\n  replay: {}\n", invariant, named_seeds(group.seeds), group.replay);
+    for (const auto& [place, seeds] : group.places)
+      text += fmt::format("  reported at {}: {}\n", place, named_seeds(seeds));
+  }
   return check::printable_lines(text);
 }
 

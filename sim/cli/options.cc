@@ -351,7 +351,8 @@ faults, and checks invariants. The same binary and seed always produce the same 
   --fail-fast            stop at the first failing seed
   --json                 print the results as one JSON document instead of text
   --junit FILE           write the results to FILE as JUnit XML, with one test case per seed
-  --failures DIR         write the report of each failing seed to DIR/seed-N.txt
+  --failures DIR         write the report of each failing seed to DIR/seed-N.txt, and its plan to
+                         DIR/seed-N.plan
   --stats                also print the tables of counters and coverage
   --scale N              make the fault phase of each run N times longer
   --soak H               simulate H hours per seed, with a burst of faults and of requests with
@@ -378,7 +379,7 @@ faults, and checks invariants. The same binary and seed always produce the same 
 
 From a failure to its cause (with --seeds, for the lowest failing seed):
   --shrink               reduce the run to a short plan of faults and client operations that
-                         violates the same invariant, write it to a file, and replay it
+                         fails the same check, write it to a file, and replay it
   --plan FILE            the file for --shrink (default: seed-N.plan, or shrunk.plan for a replay);
                          without --shrink, save the run of --seed, even if it passes, in a new FILE
   --shrink-limit S       stop shrinking after S seconds of CPU time in all processes (default 45);
@@ -405,7 +406,8 @@ With --seed or --replay:
 
 Exit status: 0 no violation; 1 a violation (the last lines give the seed and the replay command),
 or the sweep left something unexercised (see --require-coverage); 2 bad usage, a bad plan or
-record, or an output file cannot be written.
+record, or an output file cannot be written. After SIGTERM, SIGINT or SIGHUP, a sweep writes the
+results of its finished seeds, and ends by that signal.
 With --knossos or --porcupine also: 1 the external checker disagrees, 2 it reached no verdict,
 3 it could not be run.
 

@@ -9,13 +9,13 @@
 #include <utility>
 
 #include "sim/check/history/printable.h"
+#include "sim/cli/failure_plan.h"
 #include "sim/cli/output_files.h"
 #include "sim/cli/report.h"
 #include "sim/cli/sweep.h"
 #include "sim/cli/sweep_command.h"
 #include "sim/report/failure_report.h"
 #include "sim/run/plan_settings.h"
-#include "sim/run/player.h"
 #include "sim/run/shrink/causality.h"
 #include "sim/run/shrink/shrinker.h"
 
@@ -24,9 +24,6 @@ namespace {
 
 // A longer plan is only written to its file.
 constexpr std::size_t kPrintedStepsMax = 60;
-// A trial is ended after this multiple of the failing run's CPU time, plus kTrialLimitMinS.
-constexpr int kTrialLimitFactor = 10;
-constexpr unsigned kTrialLimitMinS = 5;
 
 std::FILE* text_stream(const SimOptions& options) {
   return options.json || options.debug.trace_file == "-" ? stderr : stdout;
@@ -41,33 +38,6 @@ std::optional<SeedReport> lowest_failure(SimOptions options) {
     return !failure;
   });
   return failure;
-}
-
-Trials trials_for(const SimOptions& given, const SeedReport& failure) {
-  SimOptions options;
-  options.jobs = given.jobs;
-  options.scale = given.scale;
-  options.watch = given.watch;
-  options.records = true;
-  options.first_seed = 0;
-  options.limit_s =
-      kTrialLimitMinS + static_cast<unsigned>(kTrialLimitFactor * failure.cpu_time / seconds(1));
-  const auto workers = [options](std::uint64_t count, const Trials::Job& job, const auto& each) {
-    if (count == 0) return;
-    SimOptions batch = options;
-    batch.last_seed = count - 1;
-    batch.run_instead = job;
-    sweep_in_order(batch, each);
-  };
-  return {workers, given.bug, failure, given.workload.get()};
-}
-
-Trials::Job failing_run(const SimOptions& options, const SeedReport& failure) {
-  return [&options, seed = failure.seed](std::uint64_t, const RunOptions& run) {
-    if (options.run_instead) return options.run_instead(seed, run);
-    return options.plan ? run_plan(*options.plan, run, {}, options.workload.get())
-                        : run_seed(seed, run);
-  };
 }
 
 // The ordinary command reports a run that passes, and writes the files that the options ask for.
@@ -104,15 +74,9 @@ Result<int> replay_saved(SimOptions options, const std::string& saved, const std
   return run_sweep_command(options);
 }
 
-// `run` is a run of the plan itself, because a seed's trace has other events than that of its plan.
-Result<int> save_whole_run(const SimOptions& options, Plan plan, const SeedReport& run,
+Result<int> save_whole_run(const SimOptions& options, const Plan& plan, const SeedReport& run,
                            const std::string& path) {
-  plan.violates = run.violation ? run.violation->rule : "";
-  plan.workload_requests = recording_of(run).workload_requests;
-  plan.hash = run.hash;
-  plan.checkpoints = run.checkpoints;
-  plan.bug = options.bug == Bug::none ? "" : bug_name(options.bug);
-  const std::string saved = plan_text(plan);
+  const std::string saved = whole_run_text(options, plan, run);
   TRY(write_output_file("--plan", path, saved));
   fmt::print(text_stream(options), "wrote {}, not shrunk: {} and {}\n", check::printable(path),
              counted(count_faults(plan), "fault"), counted(count_operations(plan), "operation"));
@@ -149,7 +113,7 @@ Result<int> run_shrink_command(const SimOptions& options) {
   std::fflush(text);
   Trials trials = trials_for(options, *failure);
   TRY_ASSIGN(FailingPlan start, trials.record(failing_run(options, *failure)));
-  if (only_saves) return save_whole_run(options, std::move(start.plan), start.run, path);
+  if (only_saves) return save_whole_run(options, start.plan, start.run, path);
   if (trials.has_bug() && trials.run({start.plan, {}, true}).violation)
     return fail(Errc::invalid,
                 "the run also fails without the injected bug; shrink it without --bug");

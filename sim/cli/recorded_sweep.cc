@@ -113,6 +113,8 @@ void restore_seeds(const SweepRecord& record, const SimOptions& options, SweepRe
           fmt::format("seed {} violated an invariant before the sweep resumed: {}\nreplay: {}\n",
                       seed, invariant, replay_command(options, seed));
     }
+    for (const auto& [place, seeds] : group.places)
+      for (const std::uint64_t seed : seeds.seeds()) results.failed[seed].violation.place = place;
   }
 }
 
@@ -136,11 +138,15 @@ Result<RecordedSweep> RecordedSweep::open(const SimOptions& options, SweepResult
 Status RecordedSweep::add(const SeedReport& report, const SweepReport& totals) {
   const SeedRange seed{.first = report.seed, .last = report.seed};
   record_.done.add(seed);
-  if (report.violation)
-    record_.failures[check::printable(report.violation->rule)].add(
-        {.seeds = SeedSet(seed),
-         .details = check::printable_lines(report.violation->text.substr(0, kRecordedDetailsMax)),
-         .replay = check::printable(replay_command(*options_, report.seed))});
+  record_.cpu_time_us += static_cast<std::uint64_t>(report.cpu_time / microseconds(1));
+  if (const auto& violation = report.violation) {
+    FailureGroup failure{
+        .seeds = SeedSet(seed),
+        .details = check::printable_lines(violation->text.substr(0, kRecordedDetailsMax)),
+        .replay = check::printable(replay_command(*options_, report.seed))};
+    if (!violation->place.empty()) failure.places[check::printable(violation->place)].add(seed);
+    record_.failures[check::printable(violation->rule)].add(failure);
+  }
   return report.violation || writer_.is_due() ? save(totals) : Status();
 }
 

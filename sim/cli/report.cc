@@ -95,6 +95,7 @@ std::string encode(const SeedReport& report) {
   out.string(violation.rule);
   out.string(violation.text);
   out.i64(violation.when.time_since_epoch().count());
+  out.string(violation.place);
   out.boolean(report.interrupted);
   out.string(report.diagnosis);
   out.string(report.error);
@@ -135,6 +136,7 @@ Result<SeedReport> decode_report(std::string_view bytes) {
   violation.rule = in.string();
   violation.text = in.string();
   violation.when = TimePoint(Duration(in.i64()));
+  violation.place = in.string();
   report.interrupted = in.boolean();
   report.diagnosis = in.string();
   report.error = in.string();

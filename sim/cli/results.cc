@@ -55,6 +55,7 @@ boost::json::object failure_json(std::uint64_t seed, const FailedSeed& failed,
   boost::json::object out;
   out["seed"] = seed;
   out["invariant"] = check::printable(failed.violation.rule);
+  if (!failed.violation.place.empty()) out["place"] = check::printable(failed.violation.place);
   out["time_us"] = failed.violation.when.time_since_epoch() / microseconds(1);
   out["details"] = check::printable_lines(failed.violation.text);
   out["hash"] = fmt::format("{:016x}", failed.hash);
@@ -62,6 +63,7 @@ boost::json::object failure_json(std::uint64_t seed, const FailedSeed& failed,
   out["replay"] = check::printable(replay_command(options, seed));
   out["report"] = check::printable_lines(failed.report);
   if (!failed.file.empty()) out["report_file"] = check::printable(failed.file);
+  if (!failed.plan_file.empty()) out["plan_file"] = check::printable(failed.plan_file);
   if (failed.is_from_record)
     for (const char* const unknown : {"time_us", "hash", "settings"}) out.erase(unknown);
   return out;

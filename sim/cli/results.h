@@ -18,8 +18,9 @@ struct FailedSeed {
   Violation violation;
   std::uint64_t hash = 0;
   std::string settings;
-  std::string report;  // The text that `--seed` prints for it.
-  std::string file;    // Where --failures saved the report; empty without that flag.
+  std::string report;          // The text that `--seed` prints for it.
+  std::string file;            // Where --failures saved the report; empty without that flag.
+  std::string plan_file = {};  // Where it saved the plan; also empty if the run has none.
   // It failed before the sweep resumed, so its time, hash and settings are not known.
   bool is_from_record = false;
   std::string test = {};  // The application's test that failed, if its runner named one.
@@ -31,7 +32,7 @@ struct SweepResults {
   std::map<std::uint64_t, FailedSeed> failed;
   std::vector<std::string> unexercised;    // Coverage gaps that fail the sweep.
   std::vector<std::string> never_reached;  // All coverage gaps, from kCoverageNoteSeeds on.
-  std::optional<SeedSet> not_run;          // Only with --duration or --record.
+  std::optional<SeedSet> not_run;          // With --duration or --record, or after a signal.
   std::string divergence;                  // For a replay, the result of compare_with_recording().
 
   [[nodiscard]] bool ok() const { return failed.empty() && unexercised.empty(); }

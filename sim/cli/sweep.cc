@@ -17,6 +17,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <map>
 #include <optional>
 #include <string>
@@ -26,6 +27,7 @@
 #include "base/check.h"
 #include "sim/cli/fatal_signal.h"
 #include "sim/cli/seed_worker.h"
+#include "sim/cli/stop_signals.h"
 #include "sim/oracles/invariants.h"
 #include "sim/report/failure_report.h"
 
@@ -42,7 +44,8 @@ constexpr std::uint32_t kReportMax = 1u << 30;  // The recording of a long run i
 // A process keeps the memory that its largest run needed, in ever smaller pieces: after so many
 // seeds a new one takes its place.
 constexpr unsigned kSeedsOfWorker = 100;
-// A run may wait for its turn on a busy machine for so many times what it may work.
+// A seed may be blocked for this multiple of its limit of CPU time. The time for which it only
+// waits for a processor has no limit.
 constexpr int kWaitFactor = 20;
 // Tracing slows the replay of a failure down.
 constexpr unsigned kReplayLimitFactor = 10;
@@ -57,6 +60,23 @@ std::chrono::nanoseconds used_by(pid_t pid) {
   timespec used{};
   if (::clock_getcpuclockid(pid, &clock) != 0 || ::clock_gettime(clock, &used) != 0) return {};
   return std::chrono::seconds(used.tv_sec) + std::chrono::nanoseconds(used.tv_nsec);
+}
+
+// Whether the process is running, or waits only for a processor.
+bool is_runnable(pid_t pid) {
+  std::string stat;
+  std::getline(std::ifstream(fmt::format("/proc/{}/stat", pid)), stat);
+  // The state follows the program's name, which is in parentheses and may contain more of them.
+  const std::size_t name_end = stat.rfind(')');
+  return name_end != std::string::npos && stat.substr(name_end).starts_with(") R");
+}
+
+// The file and line of the CHECK that `error_text` names, or nothing.
+std::string place_of_failed_check(std::string_view error_text) {
+  const std::size_t start = error_text.rfind("CHECK failed: ");
+  if (start == std::string_view::npos) return {};
+  const std::string_view line = error_text.substr(start, error_text.find('\n', start) - start);
+  return std::string(line.substr(line.rfind(' ') + 1));
 }
 
 void write_all(int fd, std::string_view bytes) {
@@ -101,8 +121,8 @@ struct Child {
   int errors = -1;
   std::optional<std::uint64_t> seed;         // The seed that it is running.
   std::optional<std::uint64_t> killed_seed;  // The last seed whose worker was killed.
-  RealClock::time_point since;
-  std::chrono::nanoseconds used{};  // by then
+  std::chrono::nanoseconds used{};           // Its CPU time when that seed began.
+  RealClock::duration blocked{};             // Since then, or since it exceeded its limit.
   std::string received;
   std::string error_tail;
   unsigned seeds_done = 0;
@@ -123,6 +143,7 @@ void ask_for_huge_pages() {
 
 [[noreturn]] void run_child(const SimOptions& options, std::uint64_t first, int reports,
                             int errors) {
+  StopSignals::restore();
   ask_for_huge_pages();
   SeedWorker worker(options, [reports](const SeedReport& report) {
     send_report(reports, report);
@@ -162,10 +183,11 @@ class Sweep {
 
   void run() {
     for (Child& child : children_) start(child);
-    while (!stopped_ && any_running()) {
+    while (any_running()) {
       wait_for_news();
-      excuse_suspension();
+      count_blocked_time();
       for (Child& child : children_) {
+        if (StopSignals::have_arrived()) return;
         if (child.pid > 0) look_after(child);
         if (stopped_) return;
       }
@@ -201,14 +223,17 @@ class Sweep {
       ::shutdown(child.reports, SHUT_WR);
   }
 
-  // The time for which a scheduler suspends the whole sweep must not make its seeds time out.
-  void excuse_suspension() {
+  // Neither a busy machine nor a scheduler that suspends the whole sweep may make a seed time out.
+  void count_blocked_time() {
     const auto now = RealClock::now();
-    if (now - std::exchange(looked_, now) < kLookIntervalMax) return;
-    for (Child& child : children_) child.since = now;
+    const auto interval = now - std::exchange(looked_, now);
+    if (interval >= kLookIntervalMax) return;
+    for (Child& child : children_)
+      if (child.pid > 0 && (child.hung || !is_runnable(child.pid))) child.blocked += interval;
   }
 
   void start(Child& child) {
+    if (StopSignals::have_arrived()) return;
     if (!child.seed) child.seed = next_seed();
     if (!child.seed) return;
     int reports[2];
@@ -228,7 +253,7 @@ class Sweep {
     child.pid = pid;
     child.reports = reports[0];
     child.errors = errors[0];
-    child.since = RealClock::now();
+    child.blocked = {};
     child.used = {};
     child.received.clear();
     child.error_tail.clear();
@@ -262,10 +287,10 @@ class Sweep {
     }
     const auto limit = std::chrono::seconds(limit_s());
     const bool worked = used_by(child.pid) - child.used >= limit;
-    if (child.hung && RealClock::now() - child.since > kLastReportWait) ::kill(child.pid, SIGKILL);
-    if (child.hung || (!worked && RealClock::now() - child.since < kWaitFactor * limit)) return;
+    if (child.hung && child.blocked > kLastReportWait) ::kill(child.pid, SIGKILL);
+    if (child.hung || (!worked && child.blocked < kWaitFactor * limit)) return;
     child.hung = true;
-    child.since = RealClock::now();
+    child.blocked = {};
     // SIGXCPU lets it report how far it got. The core file that comes with it is of no use.
     const rlimit no_core{};
     ::prlimit(child.pid, RLIMIT_CORE, &no_core, nullptr);
@@ -297,7 +322,7 @@ class Sweep {
         continue;
       }
       ++child.seeds_done;
-      child.since = RealClock::now();
+      child.blocked = {};
       child.used = used_by(child.pid);
       send_next_seed(child);
       if (!each_(*report)) stopped_ = true;
@@ -309,17 +334,18 @@ class Sweep {
     read_errors(child);
     const int status = reap(child);
     if (!child.seed) return start(child);
-    // A scheduler that ends a job may kill a worker before its parent. A record would keep that
-    // as a failure for good, so the seed fails only if it is killed twice.
-    if (!options_.record_file.empty() && !child.hung && was_killed(status) &&
-        std::exchange(child.killed_seed, child.seed) != child.seed)
+    // A scheduler that ends a job may kill a worker before its parent, so the seed fails only if it
+    // is killed twice.
+    if (!child.hung && was_killed(status) &&
+        (StopSignals::have_arrived() || std::exchange(child.killed_seed, child.seed) != child.seed))
       return start(child);
     SeedReport report = child.interrupted.value_or(SeedReport{});
     report.seed = *child.seed;
     report.is_replay = options_.plan.has_value();
     report.violation = Violation{.rule = std::string(child.hung ? kTimedOut : kCrashed),
                                  .text = cause(child, status),
-                                 .when = TimePoint(report.virtual_time)};
+                                 .when = TimePoint(report.virtual_time),
+                                 .place = place_of_failed_check(child.error_tail)};
     child.seed.reset();
     if (!each_(report)) {
       stopped_ = true;
@@ -331,8 +357,8 @@ class Sweep {
   std::string cause(const Child& child, int status) const {
     if (child.hung)
       return fmt::format(
-          "the seed did not finish within {} s of CPU time or {} s of real time; --limit raises "
-          "both",
+          "the seed did not finish within {} s of CPU time, or was blocked for {} s; --limit "
+          "raises both",
           limit_s(), limit_s() * kWaitFactor);
     std::string text = WIFSIGNALED(status) ? fmt::format("signal {} ({})", WTERMSIG(status),
                                                          ::strsignal(WTERMSIG(status)))

@@ -11,7 +11,8 @@
 namespace lockstep::sim {
 
 // Runs all seeds of the options, calls `each` for every report in the order of their arrival, and
-// stops early once `each` returns false. The bug of the options is switched on already.
+// stops early once `each` returns false, or a signal of StopSignals arrives. The bug of the options
+// is switched on already.
 void run_sweep(const SimOptions& options, const std::function<bool(const SeedReport&)>& each);
 // Runs `seeds` in place of those of the options. Seeds start in ascending order, so at any moment
 // the finished ones have at most one gap for each process. After the duration of the options, the

@@ -6,14 +6,17 @@
 #include <cstdio>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "sim/check/history/printable.h"
+#include "sim/cli/failure_plan.h"
 #include "sim/cli/histories.h"
 #include "sim/cli/output_files.h"
 #include "sim/cli/recorded_sweep.h"
 #include "sim/cli/report.h"
 #include "sim/cli/results.h"
+#include "sim/cli/stop_signals.h"
 #include "sim/cli/sweep.h"
 #include "sim/report/failure_report.h"
 #include "sim/run/player.h"
@@ -38,29 +41,45 @@ class SweepCommand {
     if (!options_.record_file.empty()) TRY(open_record());
     // This also keeps an interrupted sweep from leaving the results of an earlier one.
     if (!options_.junit.empty()) TRY(write_output_file("--junit", options_.junit, ""));
-    if (!stopped_early_)
-      run_sweep(options_, left_, [this](const SeedReport& report) { return take(report); });
-    if (shows_progress_) fmt::print("\r");
-    if (!run_error_.empty()) return fail(Errc::io, run_error_);
-    if (record_) TRY(record_->save(results_.totals));
-    if (record_ || options_.duration) results_.not_run = left_;
-    TRY(check_input_took_effect());
-    if (!keeps_reports() && lowest_failure_)
-      results_.failed.at(lowest_failure_->seed).report =
-          explain_failure(options_, *lowest_failure_);
-    if (stopped_early_) results_.totals.tries_all = false;
-    results_.unexercised = results_.totals.missing();
-    if (results_.totals.seeds >= SweepReport::kCoverageNoteSeeds)
-      results_.never_reached = results_.totals.never_reached();
-    const int external = options_.json ? print_json() : print_text();
-    if (!options_.junit.empty())
-      TRY(write_output_file("--junit", options_.junit, results_junit(results_, options_)));
+    TRY(sweep_and_write_results());
+    const int external = asks_checker() ? ask_about_histories(options_) : 0;
+    if (asks_checker()) print_failure_report();
     TRY(saved_);
     if (results_.failed.empty() && external != 0) return external;
     return results_.ok() ? 0 : 1;
   }
 
  private:
+  // After a signal to stop, this writes the results of the finished seeds, and does not return.
+  Status sweep_and_write_results() {
+    const StopSignals signals;
+    if (!stopped_early_)
+      run_sweep(options_, left_, [this](const SeedReport& report) { return take(report); });
+    if (shows_progress_) fmt::print("\r");
+    if (!run_error_.empty()) return fail(Errc::io, run_error_);
+    if (record_) TRY(record_->save(results_.totals));
+    const bool is_interrupted = StopSignals::have_arrived();
+    if (record_ || options_.duration || is_interrupted) results_.not_run = left_;
+    if (!is_interrupted) TRY(check_input_took_effect());
+    if (!keeps_reports() && lowest_failure_)
+      results_.failed.at(lowest_failure_->seed).report =
+          explain_failure(options_, *lowest_failure_);
+    if (stopped_early_ || is_interrupted) results_.totals.tries_all = false;
+    results_.unexercised = results_.totals.missing();
+    if (results_.totals.seeds >= SweepReport::kCoverageNoteSeeds)
+      results_.never_reached = results_.totals.never_reached();
+    // The file comes first, because the signal may have ended the reader of standard output.
+    const Status written =
+        options_.junit.empty()
+            ? Status()
+            : write_output_file("--junit", options_.junit, results_junit(results_, options_));
+    if (options_.json)
+      fmt::print("{}", results_json(results_, options_));
+    else
+      print_text();
+    return written;
+  }
+
   Status open_record() {
     TRY_ASSIGN(record_, RecordedSweep::open(options_, results_));
     const SeedSet& done = record_->done();
@@ -127,12 +146,28 @@ class SweepCommand {
                       .report = keeps_reports() ? explain_failure(options_, report) : "",
                       .file = {}};
     if (!options_.failures.empty()) {
-      const std::string path = fmt::format("{}/seed-{}.txt", options_.failures, report.seed);
-      const Status saved = write_output_file("--failures", path, failed.report);
-      if (saved) failed.file = path;
-      if (saved_) saved_ = saved;
+      failed.file = save_failure_file(report.seed, "txt", failed.report);
+      if (can_save_plans(options_)) failed.plan_file = save_plan(report);
     }
     results_.failed.emplace(report.seed, std::move(failed));
+  }
+
+  // This function and the next return the file's path, or nothing if they have not written it.
+  std::string save_plan(const SeedReport& report) {
+    const auto plan = plan_of_failure(options_, report);
+    if (plan) return save_failure_file(report.seed, "plan", *plan);
+    fmt::print(
+        stderr, "lockstep-sim: no plan was saved for seed {}: {}. Keep this build to repeat it\n",
+        report.seed, StopSignals::have_arrived() ? "the sweep was stopped" : plan.error().text);
+    return {};
+  }
+
+  std::string save_failure_file(std::uint64_t seed, std::string_view extension,
+                                std::string_view text) {
+    const std::string path = fmt::format("{}/seed-{}.{}", options_.failures, seed, extension);
+    const Status saved = write_output_file("--failures", path, text);
+    if (saved_) saved_ = saved;
+    return saved ? path : "";
   }
 
   void print_progress(const SeedReport& report) const {
@@ -163,13 +198,10 @@ class SweepCommand {
       fmt::print(text_, "it was recorded with --bug {}\n", check::printable(plan.bug));
   }
 
-  [[nodiscard]] int print_json() const {
-    fmt::print("{}", results_json(results_, options_));
-    return 0;
-  }
+  // The verdict of an external checker goes between the summary and the failure report.
+  [[nodiscard]] bool asks_checker() const { return options_.foreign && !has_scenario_; }
 
-  // Returns the exit status of the external checker, or 0 without one.
-  [[nodiscard]] int print_text() const {
+  void print_text() const {
     if (has_scenario_ && !options_.debug.at) {
       fmt::print(text_, "the scenario violated an invariant in {} of {}\n", results_.failed.size(),
                  counted(results_.totals.seeds, "run"));
@@ -180,14 +212,16 @@ class SweepCommand {
     } else if (!options_.single) {
       fmt::print("{}", describe(results_.totals, options_.stats));
     }
-    if (results_.not_run && !left_.empty()) fmt::print("seeds not run: {}\n", left_.text());
-    const int external = options_.foreign && !has_scenario_ ? ask_about_histories(options_) : 0;
-    if (results_.failed.empty()) return external;
+    if (results_.not_run && !left_.empty()) fmt::print(text_, "seeds not run: {}\n", left_.text());
+    if (!asks_checker()) print_failure_report();
+  }
+
+  void print_failure_report() const {
+    if (results_.failed.empty()) return;
     // A seed that failed before the sweep resumed has no full report.
     const std::uint64_t shown =
         lowest_failure_ ? lowest_failure_->seed : results_.failed.begin()->first;
     fmt::print(text_, "{}", results_.failed.at(shown).report);
-    return external;
   }
 
   const SimOptions& options_;

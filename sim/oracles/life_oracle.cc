@@ -48,7 +48,7 @@ LifeOracle::LifeOracle(Violations& violations, EventQueue& queue, Trace& trace,
       options_(options),
       reaping_(violations, trace, options.reap) {}
 
-void LifeOracle::report(const Machine& machine, Rule rule, const std::string& text) {
+void LifeOracle::report(const Machine& machine, PlacedRule rule, const std::string& text) {
   violations_.report(queue_.now(), rule, machine.name() + " " + text);
 }
 
@@ -122,7 +122,7 @@ void LifeOracle::check_removed_node_stops(const Machine& machine, Process& proce
     process.was_listed = machine.node().core().membership().find({machine.name()}) != nullptr;
   if (!process.removed_since && now < process.next_removal_check) return;
   process.next_removal_check = now + kLifeCheckInterval;
-  if (!machine.node().status().removed) return process.removed_since.reset();
+  if (!machine.node().is_removed()) return process.removed_since.reset();
   if (!process.removed_since) process.removed_since = now;
   if (now - *process.removed_since > kMemberCheckPeriod() + kLateTimers)
     report(machine, "removal mishandled",

@@ -116,7 +116,7 @@ class LifeOracle final : public ProcessWatcher {
   void check_queue(const Machine& machine, const Stop& stop);
   void check_leadership(const Machine& machine, const Stop& stop);
   void check_requests(const Machine& machine, const Stop& stop);
-  void report(const Machine& machine, Rule rule, const std::string& text);
+  void report(const Machine& machine, PlacedRule rule, const std::string& text);
 
   Violations& violations_;
   EventQueue& queue_;

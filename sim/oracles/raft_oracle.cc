@@ -13,7 +13,7 @@ namespace lockstep::sim {
 RaftOracle::RaftOracle(Violations& violations, std::vector<std::string> names)
     : violations_(violations), names_(std::move(names)), seen_(names_.size()) {}
 
-void RaftOracle::report(TimePoint now, Rule rule, std::size_t number, std::string text) {
+void RaftOracle::report(TimePoint now, PlacedRule rule, std::size_t number, std::string text) {
   violations_.report(now, rule, names_[number] + ": " + text);
 }
 

@@ -75,7 +75,7 @@ class RaftOracle {
   void check_base(TimePoint now, std::size_t number, const raft::Core& core);
   [[nodiscard]] std::size_t holders(const raft::Membership& membership, LogIndex index) const;
   [[nodiscard]] std::string ignored_membership(const raft::Core& core) const;
-  void report(TimePoint now, Rule rule, std::size_t number, std::string text);
+  void report(TimePoint now, PlacedRule rule, std::size_t number, std::string text);
 
   Violations& violations_;
   std::vector<std::string> names_;

@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <source_location>
 #include <string>
 #include <string_view>
 
@@ -34,6 +35,27 @@ class Rule {
   std::size_t number_;
 };
 
+// A rule, and the line that checks it. Many lines check "no progress", and failures at two of them
+// rarely have one cause. A function that reports for its callers takes a PlacedRule, so that the
+// place is the caller's.
+class PlacedRule : public Rule {
+ public:
+  // Both conversions are implicit, because they must happen at the caller's line.
+  constexpr PlacedRule(Rule rule, std::source_location place = std::source_location::current())
+      : Rule(rule), place_(place) {}
+  consteval PlacedRule(const char* name,
+                       std::source_location place = std::source_location::current())
+      : Rule(name), place_(place) {}
+
+  // "sim/run/calm.cc:50".
+  [[nodiscard]] std::string place() const {
+    return std::string(place_.file_name()) + ':' + std::to_string(place_.line());
+  }
+
+ private:
+  std::source_location place_;
+};
+
 // What a client can notice, and whoever started the nodes; the rest takes a look from inside.
 constexpr bool clients_notice(Rule rule) {
   constexpr auto kNoticed = std::to_array<Rule>(
@@ -56,13 +78,15 @@ struct Violation {
   std::string rule;  // short and fixed: "two leaders in one term"
   std::string text;  // one line: who, what, which index
   TimePoint when{};  // virtual time
+  // The file and line that reported it, or of a failed CHECK. It is empty for other failures.
+  std::string place = {};
 };
 
 class Violations {
  public:
-  void report(TimePoint when, Rule rule, std::string text) {
+  void report(TimePoint when, PlacedRule rule, std::string text) {
     if (clients_only_ && !clients_notice(rule)) return;
-    if (!first_) first_ = Violation{std::string(rule.name()), std::move(text), when};
+    if (!first_) first_ = Violation{std::string(rule.name()), std::move(text), when, rule.place()};
   }
   // Appends to the text of the violation, if there is one.
   void add_detail(std::string_view text) {

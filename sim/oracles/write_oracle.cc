@@ -10,7 +10,7 @@
 namespace lockstep::sim {
 
 void judge_content(Violations& violations, TimePoint now, const raft::Entry& entry) {
-  const auto report = [&](Rule rule, std::string_view what) {
+  const auto report = [&](PlacedRule rule, std::string_view what) {
     violations.report(
         now, rule,
         fmt::format("entry {} (term {}) holds {}", entry.index.value, entry.term.value, what));

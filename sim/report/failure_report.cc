@@ -146,6 +146,9 @@ std::string failure_report(const SeedReport& report, const Evidence* evidence,
   add_actual(repeats_table ? without_node_indexes(actual) : actual, lines);
   if (advice_at != std::string::npos)
     add_advice(violation.text.substr(advice_at + kAdviceLine.size()), lines);
+  // The text of a crash already names its place.
+  if (!violation.place.empty() && violation.rule != kCrashed)
+    lines.push_back("reported at " + violation.place);
   if (evidence != nullptr) add_findings(evidence->findings, lines);
   add_configuration(report.swarm, lines);
   if (evidence != nullptr && violation.text.contains(kOtherClusterLine))

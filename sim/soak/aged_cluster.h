@@ -83,7 +83,8 @@ class AgedCluster {
   [[nodiscard]] TimePoint now() const { return world.now(); }
   [[nodiscard]] bool ok() { return !world.violations().any(); }
   template <class... Values>
-  bool expect(Rule rule, bool holds, fmt::format_string<Values...> otherwise, Values&&... values) {
+  bool expect(PlacedRule rule, bool holds, fmt::format_string<Values...> otherwise,
+              Values&&... values) {
     world.violations().judged(rule);
     if (!holds)
       world.violations().report(now(), rule,

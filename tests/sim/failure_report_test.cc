@@ -16,6 +16,7 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "sim/cli/sweep.h"
+#include "sim/run/shrink/trials.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -157,6 +158,7 @@ TEST(FailureReport, a_failed_check_keeps_its_time_settings_events_and_history) {
   std::optional<SeedReport> failure;
   run_sweep(options, [&failure](const SeedReport& report) { return (failure = report, true); });
   ASSERT_TRUE(failure && failure->violation);
+  EXPECT_TRUE(failure->violation->place.contains("failure_report_test.cc:"));
   const std::string text = explain_failure(options, *failure);
   for (const char* part : {"at 8.000000 s: simulator process crashed", "\ncluster: nodes ",
                            "CHECK failed: world.size() == 0", "\n  n1 ", "\n  7."})
@@ -165,6 +167,29 @@ TEST(FailureReport, a_failed_check_keeps_its_time_settings_events_and_history) {
   history << std::ifstream(options.histories + "/2.jsonl").rdbuf();
   EXPECT_GT(std::ranges::count(history.str(), '\n'), 10);
   std::filesystem::remove_all(options.histories);
+}
+
+TEST(Violations, a_helper_reports_the_line_of_its_caller) {
+  const auto reported = [](PlacedRule rule) {
+    Violations violations;
+    violations.report({}, rule, "");
+    SeedReport report;
+    report.violation = violations.first();
+    return report;
+  };
+  constexpr Rule kRule{"no progress"};
+  const int line = __LINE__;
+  const SeedReport by_name = reported("no progress");
+  const SeedReport by_constant = reported(kRule);
+  const auto place_of = [](const SeedReport& report) {
+    return report.violation.value_or(Violation{}).place;
+  };
+  EXPECT_TRUE(place_of(by_name).ends_with("failure_report_test.cc:" + std::to_string(line + 1)));
+  EXPECT_TRUE(place_of(by_constant).ends_with("_test.cc:" + std::to_string(line + 2)));
+  // Shrinking must not slip from one check of an invariant to another.
+  const Trials trials({}, Bug::none, by_name);
+  EXPECT_TRUE(trials.fails_alike(by_name));
+  EXPECT_FALSE(trials.fails_alike(by_constant));
 }
 
 TEST(FailureReport, stays_short_with_a_long_text_and_many_events) {

@@ -114,6 +114,29 @@ TEST(SweepRecord, format_1_still_reads) {
   EXPECT_EQ(record_json(*record), record_json(shard(2, 10).record));
 }
 
+TEST(SweepRecord, places_and_cpu_time_leave_the_checksum_as_release_0_7_0_computes_it) {
+  SweepRecord record = shard(2, 10).record;
+  record.cpu_time_us = 7;
+  record.failures.at("no progress").places["sim/a.cc:1"] = SeedSet({10, 10});
+  const std::string text = record_json(record);
+  EXPECT_TRUE(text.contains(R"("checksum": "335735b688d8869b")")) << text;
+  const SweepRecord parsed = parse_record(text).value();
+  EXPECT_EQ(parsed.cpu_time_us, 7U);
+  EXPECT_EQ(parsed.failures.at("no progress").places.at("sim/a.cc:1").text(), "10");
+}
+
+TEST(MergeRecords, keeps_the_places_of_one_invariant_apart) {
+  std::vector parts = {shard(1, 10), shard(11, 20), shard(31, 40)};
+  for (NamedRecord& part : parts) {
+    FailureGroup& group = part.record.failures.at("no progress");
+    group.places[group.seeds.lowest() == 20 ? "sim/b.cc:2" : "sim/a.cc:1"] = group.seeds;
+  }
+  const auto places = merge_records(parts).value().failures.at("no progress").places;
+  ASSERT_EQ(places.size(), 2U);
+  EXPECT_EQ(places.at("sim/a.cc:1").text(), "10, 40");
+  EXPECT_EQ(places.at("sim/b.cc:2").text(), "20");
+}
+
 TEST(SweepRecord, damage_is_refused_or_changes_nothing) {
   const std::string text = record_json(shard(2, 10).record);
   for (std::size_t at = 0; at + 1 < text.size(); ++at) {

@@ -24,6 +24,7 @@
 #include "sim/cli/output_files.h"
 #include "sim/cli/report.h"
 #include "sim/cli/results.h"
+#include "sim/cli/stop_signals.h"
 #include "sim/cli/sweep.h"
 #include "sim/plan/fault_names.h"
 #include "sim/report/failure_report.h"
@@ -120,8 +121,10 @@ class TestCommand {
     if (options_.verbose)
       take(run_seed(options_.first_seed));
     else
-      sweep_in_order(sweep_, [this](const SeedReport& report) { return take(report); });
+      sweep();
     TRY(error_);
+    // A job's time limit may end the shrinking below, so the file gets the results now too.
+    TRY(write_junit());
     if (const auto diverged = results_.totals.warnings.extract(kDivergenceWarning))
       fmt::print(stderr, "lockstep-sim: warning: {}: {}\n", kDivergedHeading, diverged.mapped());
     for (const std::string& gap : gaps())
@@ -132,13 +135,32 @@ class TestCommand {
     else if (!options_.report.empty())
       TRY(write_page_of_last_seed());
     fmt::print("{}", options_.json ? json() : text());
-    for (const auto& [seed, test] : tests_) results_.failed.at(seed).test = test;
-    if (!options_.junit.empty())
-      TRY(write_output_file("--junit", options_.junit, results_junit(results_, sweep_)));
+    TRY(write_junit());
     return results_.ok() ? 0 : 1;
   }
 
  private:
+  // After a signal to stop, this writes the results of the finished seeds, and does not return.
+  void sweep() {
+    const StopSignals signals;
+    sweep_in_order(sweep_, [this](const SeedReport& report) { return take(report); });
+    if (!StopSignals::have_arrived()) return;
+    results_.not_run.emplace();
+    if (const std::uint64_t next = sweep_.first_seed + results_.totals.seeds;
+        next <= sweep_.last_seed)
+      results_.not_run->add(SeedRange{.first = next, .last = sweep_.last_seed});
+    if (const Status written = write_junit(); !written)
+      fmt::print(stderr, "lockstep-sim: {}\n", written.error().text);
+    fmt::print("{}", options_.json ? json() : text());
+  }
+
+  Status write_junit() {
+    if (options_.junit.empty()) return {};
+    for (auto& [seed, failed] : results_.failed)
+      failed.test = tests_.contains(seed) ? tests_.at(seed) : "";
+    return write_output_file("--junit", options_.junit, results_junit(results_, sweep_));
+  }
+
   // In a worker process.
   [[nodiscard]] SeedReport run_seed(std::uint64_t seed) const {
     SeedReport report;

@@ -67,6 +67,18 @@ json::object without_checksum(const SweepRecord& record) {
   return out;
 }
 
+// Release 0.7.0 computes the checksum from the keys that it knows, so it cannot cover later keys.
+void add_unchecked_members(const SweepRecord& record, json::object& out) {
+  if (record.cpu_time_us > 0) out["cpu_time_us"] = record.cpu_time_us;
+  json::value* failure = out["failures"].as_array().begin();
+  for (const auto& [invariant, group] : record.failures) {
+    json::object places;
+    for (const auto& [place, seeds] : group.places) places[place] = strings_json(seeds.words());
+    if (!places.empty()) failure->as_object()["places"] = std::move(places);
+    ++failure;
+  }
+}
+
 std::string checksum_of(const json::object& content) {
   return hex_of(hash64(json::serialize(content)));
 }
@@ -101,6 +113,9 @@ SweepRecord read_members(const json::object& in) {
     group.seeds = read_seeds(failure.at("seeds"));
     group.details = read_string(failure.at("details"));
     group.replay = read_string(failure.at("replay"));
+    if (const json::value* const places = failure.as_object().if_contains("places"))
+      for (const auto& place : places->as_object())
+        group.places[place.key()] = read_seeds(place.value()).shared_with(group.seeds);
     if (!group.seeds.empty()) record.failures[read_string(failure.at("invariant"))] = group;
   }
   for (const json::value& name : in.at("never_reached").as_array())
@@ -110,6 +125,8 @@ SweepRecord read_members(const json::object& in) {
   for (const auto& table : in.at("counts").as_object())
     for (const auto& count : table.value().as_object())
       record.counts[table.key()][count.key()] = count.value().to_number<std::uint64_t>();
+  if (const json::value* const cpu_time = in.if_contains("cpu_time_us"))
+    record.cpu_time_us = cpu_time->to_number<std::uint64_t>();
   return record;
 }
 
@@ -131,6 +148,7 @@ void FailureGroup::add(const FailureGroup& other) {
     replay = other.replay;
   }
   seeds.add(other.seeds);
+  for (const auto& [place, placed] : other.places) places[place].add(placed);
 }
 
 SeedSet SweepRecord::failed() const {
@@ -164,6 +182,7 @@ Status check_same_sweep(const SweepRecord& one, std::string_view one_name, const
 std::string record_json(const SweepRecord& record) {
   json::object out = without_checksum(record);
   const std::string checksum = checksum_of(out);
+  add_unchecked_members(record, out);
   out["checksum"] = checksum;
   std::vector<std::string> lines;
   for (const auto& member : out)

@@ -29,6 +29,8 @@ struct FailureGroup {
   SeedSet seeds;
   std::string details;
   std::string replay;
+  // The seeds by Violation::place. A seed without a place is in none of these sets.
+  std::map<std::string, SeedSet> places = {};
 
   // `other` must have a seed.
   void add(const FailureGroup& other);
@@ -44,6 +46,7 @@ struct SweepRecord {
   std::map<std::string, std::map<std::string, std::uint64_t>> counts;  // By table and name.
   std::set<std::string> never_reached;            // As SweepReport::never_reached().
   std::map<std::uint64_t, std::string> warnings;  // As SweepReport::warnings.
+  std::uint64_t cpu_time_us = 0;  // Of the seeds in `done`; 0 in a record of 0.7.0 or earlier.
 
   [[nodiscard]] SeedSet missing() const { return SeedSet(sweep).without(done); }
   [[nodiscard]] SeedSet failed() const;

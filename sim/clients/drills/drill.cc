@@ -27,7 +27,7 @@ Duration longest_round(const Swarm& swarm) {
 Drill::Drill(World& world, const char* name)
     : world_(world), swarm_(world.swarm()), rng_(world.rng().derive(name)), name_(name) {}
 
-bool Drill::expect(Rule rule, bool holds, const std::string& otherwise) {
+bool Drill::expect(PlacedRule rule, bool holds, const std::string& otherwise) {
   if (world_.violations().any()) return false;
   world_.violations().judged(rule);
   if (!holds) world_.violations().report(world_.now(), rule, otherwise + " (" + name_ + ")");

@@ -23,7 +23,7 @@ class Drill {
  protected:
   Drill(World& world, const char* name);
 
-  bool expect(Rule rule, bool holds, const std::string& otherwise);
+  bool expect(PlacedRule rule, bool holds, const std::string& otherwise);
   bool converge();
   // Waits until earlier faults have worn off, and until a restarted node knows its place.
   bool settle();

@@ -188,7 +188,7 @@ void InteractiveTransaction::check_total(std::size_t reads) {
                                    balances_, sum, kAccounts * kBalance));
 }
 
-void InteractiveTransaction::object(Rule rule, const std::string& text) {
+void InteractiveTransaction::object(PlacedRule rule, const std::string& text) {
   if (objection_) return;
   objection_ = {rule, fmt::format("{} op {}: {}", act_name(task_.act), task_.value, text)};
 }

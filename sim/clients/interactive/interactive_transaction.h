@@ -37,7 +37,7 @@ class InteractiveTransaction {
   };
   // A response that no correct node gives.
   struct Objection {
-    Rule rule;
+    PlacedRule rule;
     std::string text;
   };
 
@@ -77,7 +77,7 @@ class InteractiveTransaction {
   void on_results(const HranaReply& reply);
   void on_commit_failed(bool may_have_committed);
   void check_total(std::size_t reads);
-  void object(Rule rule, const std::string& text);
+  void object(PlacedRule rule, const std::string& text);
 
   const Task task_;
   const Options options_;

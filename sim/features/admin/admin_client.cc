@@ -240,7 +240,7 @@ class AdminClient::Run {
     const Machine& machine = world_.machine(sent.machine);
     if (!machine.running() || response.is_broken) return;
     const Probe& probe = sent.probe;
-    const auto check = [&](Rule rule, const std::string& problem) {
+    const auto check = [&](PlacedRule rule, const std::string& problem) {
       world_.violations().judged(rule);
       if (problem.empty()) return;
       world_.violations().report(

@@ -202,7 +202,7 @@ std::string MarkedWrites::objection(const Write& write, std::size_t leader) cons
 void MarkedWrites::judge_commit(const Write& write, LogIndex index, Term term,
                                 bool is_again) const {
   const std::size_t leader = world_.raft_oracle().leaders().at(term);
-  const auto expect = [&](Rule rule, const std::string& why) {
+  const auto expect = [&](PlacedRule rule, const std::string& why) {
     world_.violations().judged(rule);
     if (why.empty()) return;
     world_.violations().report(

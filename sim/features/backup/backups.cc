@@ -238,7 +238,7 @@ class SimBackups::Run {
     return std::move(response->body);
   }
 
-  bool expect(Rule rule, bool holds, const std::string& otherwise) {
+  bool expect(PlacedRule rule, bool holds, const std::string& otherwise) {
     world_.violations().judged(rule);
     if (!holds) world_.violations().report(world_.now(), rule, otherwise);
     return !world_.violations().any();

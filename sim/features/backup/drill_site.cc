@@ -260,7 +260,7 @@ void DrillSite::expect_restored(const api::AutoRestoreOptions& restore, const st
                      restore.key, got.value_or(""), expected));
 }
 
-bool DrillSite::expect(Rule rule, bool holds, const std::string& otherwise) {
+bool DrillSite::expect(PlacedRule rule, bool holds, const std::string& otherwise) {
   site_.violations.judged(rule);
   if (!holds) {
     std::string text = otherwise;

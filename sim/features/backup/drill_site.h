@@ -98,7 +98,7 @@ class DrillSite {
                        const std::string& expected);
 
   // Returns whether the run is still free of violations.
-  bool expect(Rule rule, bool holds, const std::string& otherwise);
+  bool expect(PlacedRule rule, bool holds, const std::string& otherwise);
 
  private:
   SideCluster& create(SideCluster::Shape shape, std::size_t voters);

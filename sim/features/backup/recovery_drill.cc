@@ -174,7 +174,7 @@ void RecoveryDrill::pass(Duration span) {
   wait_([] { return false; }, span);
 }
 
-void RecoveryDrill::expect(Rule rule, bool holds, const std::string& otherwise) {
+void RecoveryDrill::expect(PlacedRule rule, bool holds, const std::string& otherwise) {
   site_.violations.judged(rule);
   if (!holds) site_.violations.report(site_.queue.now(), rule, otherwise);
 }

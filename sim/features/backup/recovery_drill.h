@@ -45,7 +45,7 @@ class RecoveryDrill {
   bool write_mark(const std::string& mark);
   bool restart_all();
   void pass(Duration span);
-  void expect(Rule rule, bool holds, const std::string& otherwise);
+  void expect(PlacedRule rule, bool holds, const std::string& otherwise);
 
   const BackupSite site_;
   BackupBucket& bucket_;

@@ -143,11 +143,11 @@ class Round final : restore::UndoCluster, restore::UndoTerminal {
     return outcome;
   }
 
-  bool expect(Rule rule, bool holds, const std::string& otherwise) {
+  bool expect(PlacedRule rule, bool holds, const std::string& otherwise) {
     return drill_.expect(rule, holds, otherwise + ". The command printed:\n" + output_);
   }
 
-  bool expect_rows(Rule rule, const Rows& expected, std::string_view after) {
+  bool expect_rows(PlacedRule rule, const Rows& expected, std::string_view after) {
     SqliteFile file(ask(http_request("GET", "/db/backup")));
     const Rows found = rows_in(file);
     return expect(rule, found == expected,

@@ -73,7 +73,8 @@ class LedgerOracle {
   }
 
  private:
-  void expect(Rule rule, const Transaction& transaction, bool holds, std::string_view otherwise) {
+  void expect(PlacedRule rule, const Transaction& transaction, bool holds,
+              std::string_view otherwise) {
     world_.violations().judged(rule);
     if (holds) return;
     world_.violations().report(

@@ -146,7 +146,7 @@ void Caller::classify(const client::Outcome& outcome, Told& told) {
 
 void Caller::judge(const client::Outcome& outcome, const Told& told,
                    const client::CallOptions& options, const std::string& sql) {
-  const auto expect = [&](Rule rule, bool holds, std::string_view otherwise) {
+  const auto expect = [&](PlacedRule rule, bool holds, std::string_view otherwise) {
     world_.violations().judged(rule);
     if (holds) return;
     world_.violations().report(world_.now(), rule,

@@ -311,7 +311,7 @@ void PreparingConnection::judge(const Text& text, bool describes, const std::str
              : fmt::format("it gave {:?}, and only these are possible: {}", answer, allowed));
 }
 
-void PreparingConnection::expect(Rule rule, const Text& text, bool describes,
+void PreparingConnection::expect(PlacedRule rule, const Text& text, bool describes,
                                  const std::string& objection) {
   world_.violations().judged(rule);
   if (!objection.empty())

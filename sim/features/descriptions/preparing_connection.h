@@ -71,7 +71,7 @@ class PreparingConnection {
   void execute(const std::string& sql);
   Returned ask(const Text& text, const client::Statement& statement);
   void judge(const Text& text, bool describes, const std::string& answer, bool has_sent);
-  void expect(Rule rule, const Text& text, bool describes, const std::string& objection);
+  void expect(PlacedRule rule, const Text& text, bool describes, const std::string& objection);
   [[nodiscard]] bool is_on_writer() const { return has_writer_ || facts_.has_temp_table; }
 
   World& world_;

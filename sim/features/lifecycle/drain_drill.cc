@@ -70,7 +70,7 @@ class DrainDrill : public Drill {
     return to_integer(answer.results.front().rows.front().at(0));
   }
 
-  bool expect_rows(Rule rule, std::int64_t value, std::int64_t acknowledged) {
+  bool expect_rows(PlacedRule rule, std::int64_t value, std::int64_t acknowledged) {
     const auto found = count_rows(value);
     if (!found) return expect("healthy request failed", false, "the rows cannot be counted");
     return expect(rule, *found == acknowledged,

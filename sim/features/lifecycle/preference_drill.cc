@@ -165,7 +165,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   }
 
   // The target may still win an election of its own.
-  bool expect_no_transfer(Rule rule, Duration span, std::string_view why) {
+  bool expect_no_transfer(PlacedRule rule, Duration span, std::string_view why) {
     const TimePoint began = world_.now();
     const bool is_sent =
         world_.run_until([this, before = transfers_] { return transfers_ > before; }, span);
@@ -176,7 +176,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
 
   bool await_ready(std::size_t number) {
     const Machine& machine = world_.machine(number);
-    const auto is_ready = [&machine] { return machine.running() && machine.node().status().ready; };
+    const auto is_ready = [&machine] { return machine.running() && machine.node().is_ready(); };
     return expect("no progress", world_.run_until(is_ready, seconds(90)),
                   machine.name() + " does not become ready");
   }

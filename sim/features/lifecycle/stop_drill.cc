@@ -57,7 +57,7 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     std::int64_t tag;
   };
 
-  bool expect(Rule rule, bool holds, const std::string& otherwise) {
+  bool expect(PlacedRule rule, bool holds, const std::string& otherwise) {
     if (world_.violations().any()) return false;
     world_.violations().judged(rule);
     if (!holds) world_.violations().report(world_.now(), rule, otherwise);

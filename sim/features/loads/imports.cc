@@ -326,7 +326,7 @@ class Importer {
     return machine;
   }
 
-  bool report(Rule rule, std::string text) {
+  bool report(PlacedRule rule, std::string text) {
     world_.violations().report(world_.now(), rule, std::move(text));
     return false;
   }

@@ -20,7 +20,7 @@ bool holds_or_has_compacted(const raft::Core& core, raft::Position entry) {
 }  // namespace
 
 template <class... Values>
-void ConductOracle::demand(bool holds, TimePoint now, Rule rule, const Machine& machine,
+void ConductOracle::demand(bool holds, TimePoint now, PlacedRule rule, const Machine& machine,
                            fmt::format_string<const Values&...> otherwise,
                            const Values&... values) {
   violations_.judged(rule);

@@ -72,7 +72,7 @@ class ConductOracle {
   void check_durable(TimePoint now, const Machine& machine);
   // Reports `rule` unless `holds`. The message is formatted only then.
   template <class... Values>
-  void demand(bool holds, TimePoint now, Rule rule, const Machine& machine,
+  void demand(bool holds, TimePoint now, PlacedRule rule, const Machine& machine,
               fmt::format_string<const Values&...> otherwise, const Values&... values);
 
   Violations& violations_;

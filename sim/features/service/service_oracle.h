@@ -99,7 +99,7 @@ class ServiceOracle {
   void send_failover_writes();
   void watch_wal();
   void judge_delay(const Call& call);
-  void report_failure(Rule rule, const Call& call, const Exchange& exchange);
+  void report_failure(PlacedRule rule, const Call& call, const Exchange& exchange);
 
   World& world_;
   Balancer balancer_;

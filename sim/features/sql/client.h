@@ -34,7 +34,7 @@ struct Client {
     return is_dated ? "lockstep-after." + std::to_string(unit.began.value) + "." + name : name;
   }
 
-  void report(Rule rule, std::string text) {
+  void report(PlacedRule rule, std::string text) {
     world.violations().report(world.now(), rule, std::move(text));
   }
 };

@@ -100,10 +100,10 @@ class RepeatingClient : public std::enable_shared_from_this<RepeatingClient> {
     });
   }
 
-  void expect(bool holds, const std::string& otherwise) {
-    world_.violations().judged(kRule);
+  void expect(bool holds, const std::string& otherwise, PlacedRule rule = kRule) {
+    world_.violations().judged(rule);
     if (!holds)
-      world_.violations().report(world_.now(), kRule,
+      world_.violations().report(world_.now(), rule,
                                  fmt::format("key 'repeat {}': {}", round_, otherwise));
   }
 

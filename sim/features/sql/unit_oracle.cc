@@ -129,7 +129,7 @@ class UnitOracle {
   }
 
  private:
-  void expect(Rule rule, const Unit& unit, bool holds, const std::string& otherwise) {
+  void expect(PlacedRule rule, const Unit& unit, bool holds, const std::string& otherwise) {
     world_.violations().judged(rule);
     if (holds) return;
     world_.violations().report(
@@ -318,7 +318,7 @@ class UnitOracle {
   }
 
   // Tries the states from that of `newest` back to `oldest`, until `compare` finds no difference.
-  void find_state(Rule rule, const Unit& unit, std::size_t oldest, LogIndex newest,
+  void find_state(PlacedRule rule, const Unit& unit, std::size_t oldest, LogIndex newest,
                   const std::function<std::string(const std::string& file)>& compare) {
     std::string differs;
     for (std::size_t state = state_at(newest) + 1; state-- > oldest;) {

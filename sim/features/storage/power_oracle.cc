@@ -121,7 +121,7 @@ void PowerOracle::try_later(Machine& machine, Trial trial, Loss loss) {
 
 void PowerOracle::judge(Trial& trial) {
   const std::string& name = trial.options.self.value;
-  const auto report = [&](Rule rule, const std::string& text) {
+  const auto report = [&](PlacedRule rule, const std::string& text) {
     violations_.report(
         queue_.now(), rule,
         fmt::format("{}, on a copy of its disk that lost power {}: {}", name, trial.moment, text));

@@ -63,9 +63,11 @@ void SmallDiskOracle::check_copies(Machine& machine) {
   }
   world_.violations().judged(kGivenUpUnsafely);
   if (copies < copies_required())
-    report(machine, fmt::format("while {} available nodes have a copy at index {}, instead of {}",
-                                copies, needed.value, copies_required()));
-  if (forbids_reuse) report(machine, "for a snapshot that cannot fit, or in a forced recovery");
+    report(kGivenUpUnsafely, machine,
+           fmt::format("while {} available nodes have a copy at index {}, instead of {}", copies,
+                       needed.value, copies_required()));
+  if (forbids_reuse)
+    report(kGivenUpUnsafely, machine, "for a snapshot that cannot fit, or in a forced recovery");
 }
 
 void SmallDiskOracle::check_rename_is_durable(Machine& machine) {
@@ -73,11 +75,12 @@ void SmallDiskOracle::check_rename_is_durable(Machine& machine) {
   copy.copy_from(machine.disk(), "db.sqlite");
   copy.lose_power(Loss::all);
   if (has_database_file(copy))
-    report(machine, "and overwrites it, although a power loss would bring its name back");
+    report(kGivenUpUnsafely, machine,
+           "and overwrites it, although a power loss would bring its name back");
 }
 
-void SmallDiskOracle::report(const Machine& machine, const std::string& text) {
-  world_.violations().report(world_.now(), kGivenUpUnsafely,
+void SmallDiskOracle::report(PlacedRule rule, const Machine& machine, const std::string& text) {
+  world_.violations().report(world_.now(), rule,
                              machine.name() + " has given up its database " + text);
 }
 

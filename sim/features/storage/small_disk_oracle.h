@@ -34,7 +34,7 @@ class SmallDiskOracle {
  private:
   void check_copies(Machine& machine);
   void check_rename_is_durable(Machine& machine);
-  void report(const Machine& machine, const std::string& text);
+  void report(PlacedRule rule, const Machine& machine, const std::string& text);
 
   World& world_;
   std::set<std::size_t> has_given_up_;

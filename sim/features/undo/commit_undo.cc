@@ -415,7 +415,7 @@ class UndoDrill {
     return file;
   }
 
-  bool report(Rule rule, const std::string& problem) {
+  bool report(PlacedRule rule, const std::string& problem) {
     world_.violations().report(
         world_.now(), rule,
         fmt::format("the undo of \"{}\": {}", named(accident_->mistake), problem));

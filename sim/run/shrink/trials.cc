@@ -45,7 +45,9 @@ SeedReport Trials::run(Trial trial) {
 
 bool Trials::fails_alike(const SeedReport& report) const {
   const Violation& wanted = *failure_.violation;
-  if (!report.violation || report.violation->rule != wanted.rule) return false;
+  if (!report.violation || report.violation->rule != wanted.rule ||
+      report.violation->place != wanted.place)
+    return false;
   if (workload_ != nullptr && !workload_->is_same_invariant(wanted, *report.violation))
     return false;
   return wanted.rule != kCrashed || (report.interrupted && report.violation->text == wanted.text);

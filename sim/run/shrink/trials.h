@@ -46,7 +46,7 @@ class Trials {
   void run(const std::vector<Trial>& trials,
            const std::function<bool(std::size_t index, const SeedReport& report)>& each);
   SeedReport run(Trial trial);
-  // It is the same invariant; for a crash, also the same signal and message.
+  // It is the same invariant at the same place; for a crash, also the same signal and message.
   [[nodiscard]] bool fails_alike(const SeedReport& report) const;
   // Turns the failing run into a plan that fails alike, with one step for each fault and operation
   // that took place. `original` repeats that run.

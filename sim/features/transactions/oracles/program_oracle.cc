@@ -105,9 +105,9 @@ class ProgramOracle {
     return history_.commits[commit].term == run_at(commit).oldest_term;
   }
 
-  void report(std::size_t commit, const std::string& text) {
+  void report(std::size_t commit, const std::string& text, PlacedRule rule = kPromiseRule) {
     violations_.report(
-        now_, kPromiseRule,
+        now_, rule,
         fmt::format("program run {}, committed at index {}: {}", history_.commits[commit].run,
                     history_.commits[commit].index.value, text));
   }

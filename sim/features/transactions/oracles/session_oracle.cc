@@ -73,7 +73,7 @@ class SessionOracle {
     bool has_handed_over = false;
   };
 
-  void report(Rule rule, std::size_t stream, const std::string& text) {
+  void report(PlacedRule rule, std::size_t stream, const std::string& text) {
     violations_.report(now_, rule, fmt::format("Hrana stream {}: {}", stream, text));
   }
 

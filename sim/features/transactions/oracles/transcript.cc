@@ -110,7 +110,7 @@ bool skips_all_its_writes(const Call& call, const Reply& reply) {
 
 }  // namespace
 
-void Transcript::report(Rule rule, const std::string& text) {
+void Transcript::report(PlacedRule rule, const std::string& text) {
   violations_.report(now_.time, rule, fmt::format("Hrana stream {}: {}", number_, text));
 }
 

@@ -96,7 +96,7 @@ class Transcript {
   void track_savepoint(const Statement& statement);
   Transaction& current();
   void end_transaction(Transaction::End end);
-  void report(Rule rule, const std::string& text);
+  void report(PlacedRule rule, const std::string& text);
 
   // transcript_causes.cc: what can justify an error or a suspension.
   [[nodiscard]] bool is_expected_request_error(const std::string& code) const;
