@@ -2,8 +2,8 @@
 # Run `ci/images sim`, load the image into the cluster (or push it to your own registry and change `image`), and
 # create a ReadWriteMany PersistentVolumeClaim named lockstep-sweep for the records. Then:
 #   kubectl apply -f ci/sweep.yaml
-# A pod fails if one of its seeds does, and its log ends with the failure report. A pod that is lost is replaced,
-# and resumes its record. ci/examples/kubernetes-merge.yaml merges the records. See docs/testing/ci.md.
+# A pod runs all its seeds. It then fails if one of them has, and its log ends with a failure report. A pod that is lost
+# is replaced, and resumes its record. ci/examples/kubernetes-merge.yaml merges the records. See docs/testing/ci.md.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -35,7 +35,6 @@ spec:
             - --seeds=1..1000000
             - --shard=$(JOB_COMPLETION_INDEX)/16
             - --jobs=2
-            - --fail-fast
             - --record=/records/shard-$(JOB_COMPLETION_INDEX).json
             - --failures=/records/failures
           resources:

@@ -4,6 +4,8 @@ name: lockstep-sim
 
 on:
   push:
+  schedule:
+    - cron: "23 3 * * *"
   workflow_dispatch:
 
 permissions:
@@ -11,7 +13,7 @@ permissions:
 
 env:
   LOCKSTEP_DIR: .  # The Lockstep source tree in your repository, such as a submodule.
-  SEEDS: "2000"  # Seeds per run, over all shards. Each run continues with the next seeds.
+  SEEDS: "2000"  # Seeds per run, over all shards. Only a scheduled run takes fresh ones.
   SIM_FLAGS: ""  # Try "--bug vote_not_persisted" to see a failure.
   APP_TEST: ""  # Your application's test command, such as "python3 -m pytest tests/db".
 
@@ -64,14 +66,16 @@ jobs:
       - name: Run the seeds
         run: |
           tar -xf lockstep-sim.tar
-          last=$((GITHUB_RUN_NUMBER * SEEDS))
+          # A push repeats the same seeds, so that only its own changes can fail it.
+          first=1 stop=--fail-fast
+          if [ "$GITHUB_EVENT_NAME" = schedule ]; then first=$((GITHUB_RUN_NUMBER * SEEDS + 1)) stop=""; fi
           # shellcheck disable=SC2086 # SIM_FLAGS can hold several flags.
-          lockstep-sim/run --seeds "$((last - SEEDS + 1))..$last" --shard "$SHARD" \
-            --fail-fast --junit junit.xml --failures failures $SIM_FLAGS
+          lockstep-sim/run --seeds "$first..$((first + SEEDS - 1))" --shard "$SHARD" \
+            --junit junit.xml --failures failures $stop $SIM_FLAGS
       - name: Show the failure report in the summary
         if: failure()
         run: sed 's/^/    /' failures/*.txt >>"$GITHUB_STEP_SUMMARY"
-      - name: Keep the results and failure reports
+      - name: Keep the results, failure reports and plans
         if: always()
         uses: actions/upload-artifact@v7
         with:

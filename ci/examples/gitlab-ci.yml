@@ -2,7 +2,7 @@
 # One job builds the programs, and four jobs share the seeds. See docs/testing/ci.md.
 variables:
   LOCKSTEP_DIR: .  # The Lockstep source tree in your repository, such as a submodule.
-  SEEDS: "2000"  # Seeds per pipeline, over all shards. Each pipeline continues with the next seeds.
+  SEEDS: "2000"  # Seeds per pipeline, over all shards. Only a scheduled one takes fresh ones.
   SIM_FLAGS: ""  # Try "--bug vote_not_persisted" to see a failure.
   APP_TEST: ""  # Your application's test command, such as "python3 -m pytest tests/db".
 
@@ -37,12 +37,14 @@ lockstep-sweep:
   script:
     - rm -rf failures  # Without a checkout, a runner keeps the files of its previous job.
     - tar -xf lockstep-sim.tar
-    - last=$((CI_PIPELINE_IID * SEEDS))
+    # A push repeats the same seeds, so that only its own changes can fail it.
+    - first=1 stop=--fail-fast
+    - if [ "$CI_PIPELINE_SOURCE" = schedule ]; then first=$((CI_PIPELINE_IID * SEEDS + 1)) stop=""; fi
     # GitLab counts parallel jobs from 1, and --shard counts from 0.
     - >-
-      lockstep-sim/run --seeds "$((last - SEEDS + 1))..$last"
+      lockstep-sim/run --seeds "$first..$((first + SEEDS - 1))"
       --shard "$((CI_NODE_INDEX - 1))/$CI_NODE_TOTAL"
-      --fail-fast --junit junit.xml --failures failures $SIM_FLAGS
+      --junit junit.xml --failures failures $stop $SIM_FLAGS
   artifacts:
     when: always
     expire_in: 30 days
