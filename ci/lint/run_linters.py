@@ -25,8 +25,8 @@ DATA_FOLDERS = ["clients/python/build", "fuzz/corpus", "tests/data"]
 PYTHON_CLIENT = Path("clients/python")
 # These scripts are joined into one page and share their globals, so they cannot be checked alone.
 JOINED_SCRIPTS = "sim/report/page/*.js"
-# Scripts in other folders import modules from this one.
-SHARED_MODULES = "tests/support"
+# Scripts import modules from tests/support, and ci/hunt imports the package beside it.
+SHARED_MODULES = "tests/support:ci"
 # The harnesses and benchmarks in these folders are not tests themselves, so mypy checks them.
 TYPED_TEST_FOLDERS = ["tests/bench", "tests/deploy", "tests/e2e", "tests/support"]
 LANGUAGES = {".c": "C++", ".cc": "C++", ".h": "C++", ".go": "Go", ".js": "JavaScript",
