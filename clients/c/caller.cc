@@ -92,7 +92,7 @@ Caller::Ticket Caller::start(Request request) {
     call_busy_handler(last_ticket_, busy_calls);
   }
   if (is_orphan_) return ++last_ticket_;
-  // sqlite3_interrupt() sets its flag before it writes to the pipe, so none is lost here.
+  // sqlite3_interrupt() sets its flag before it raises the event, so none is lost here.
   stop_descriptor_ = stop_->reset();
   if (sqlite3_is_interrupted(db_) != 0) interrupt();
   const Callbacks callbacks = shim_callbacks(db_);

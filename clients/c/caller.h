@@ -26,7 +26,7 @@
 
 #include "request_thread.h"
 #include "session.h"
-#include "stop_pipe.h"
+#include "stop_event.h"
 
 namespace lockstep::library {
 
@@ -83,7 +83,7 @@ class Caller {
   const std::shared_ptr<Session> session_;
   int depth_ = 0;  // How often the mutex's holder has called enter().
   pid_t process_;
-  const std::shared_ptr<StopPipe> stop_ = std::make_shared<StopPipe>();
+  const std::shared_ptr<StopEvent> stop_ = std::make_shared<StopEvent>();
   int stop_descriptor_ = -1;
   std::atomic<bool> in_transaction_ = false;
   Session::State state_;
