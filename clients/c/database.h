@@ -30,7 +30,7 @@ struct Database {
   std::string place_with_marker;   // Where the process has seen the marker, or "".
   std::string last_refusal;        // It has been written to standard error.
   std::string quoting_cluster_id;  // That cluster can turn double-quoted strings off.
-  std::shared_ptr<const ClusterNames> names;  // As last read from a committed schema, or null.
+  std::shared_ptr<const ClusterNames> names;  // As last read, or null.
 };
 
 }  // namespace lockstep::library

@@ -6,6 +6,10 @@
 // what it has read together with the schema's version, and statements ask for the current version.
 // That takes a request of its own only before a write outside a transaction, and only if the server
 // has one of the program's names.
+//
+// A transaction must not read the version, because it would then conflict with every change of the
+// schema. It asks whether anything about the names is new (name_queries.h). The server repeats that
+// query whenever it moves the transaction to a newer snapshot, so one check is enough.
 #pragma once
 
 #include <functional>
@@ -32,10 +36,13 @@ class NameGuard {
  private:
   Response run_checked(const Request& request, const Names& own);
   Verdict check_before(const Request& request, const Names& own);
-  Response run_with_version(const client::Statement& statement, const Names& own);
-  Verdict check_version(const std::string& version, const Names& own);
+  Response run_with_check(const client::Statement& statement, const Names& own);
+  [[nodiscard]] client::Statement check_query() const;
+  Verdict check_result(client::StatementResult& result, const Names& own);
   Response send(const client::Statement& statement);
-  Verdict read_names();
+  Verdict check_anew(const Names& own);
+  Verdict read_names(Names asked);
+  Verdict read_users(ClusterNames& names);
   [[nodiscard]] bool is_in_transaction() const;
 
   Database& database_;
@@ -43,11 +50,7 @@ class NameGuard {
   const SendAll send_;
   const FailTransaction fail_;
   std::shared_ptr<const ClusterNames> known_;
-
-  // These describe the current transaction. One check is enough, because the server moves a
-  // transaction to a newer snapshot only if its queries have the same results there.
-  bool has_checked_version_ = false;
-  bool may_have_changed_schema_ = false;
+  bool has_checked_transaction_ = false;
 };
 
 }  // namespace lockstep::library

@@ -139,6 +139,11 @@ bool is_zone_modifier(std::string_view text) {
   return is_one_of(text, {"localtime", "utc"});
 }
 
+bool is_function_keyword(std::string_view token) {
+  return is_one_of(token, {"like", "glob", "regexp", "match", "current_date", "current_time",
+                           "current_timestamp"});
+}
+
 Names names_used(std::string_view sql, bool has_zone_argument) {
   Names names{{"collation", "binary"}};
   std::string_view previous;
@@ -152,10 +157,7 @@ Names names_used(std::string_view sql, bool has_zone_argument) {
     const bool is_table = is_one_of(previous, {"into", "table", "references", "exists", "view",
                                                "with", "recursive", "."}) ||
                           (is_index && is_one_of(previous, {"on"}));
-    if ((next == "(" && !is_table) ||
-        is_one_of(token, {"like", "glob", "regexp", "match", "current_date", "current_time",
-                          "current_timestamp"}))
-      names.insert({"function", word});
+    if ((next == "(" && !is_table) || is_function_keyword(token)) names.insert({"function", word});
     if (token == "->" || token == "->>") names.insert({"function", word});
     if (is_one_of(previous, {"collate"})) names.insert({"collation", word});
     if (is_one_of(previous, {"using", "from", "join", "in", ",", "."}) && token.front() != '\'')

@@ -44,9 +44,11 @@ inline Name local_time_name() {
   return {"modifier", "localtime"};
 }
 bool is_zone_modifier(std::string_view text);
+// The token calls the function of the same name without parentheses.
+bool is_function_keyword(std::string_view token);
 
 // Returns the names that `sql` may use. `has_zone_argument` tells whether any of its arguments is a
-// zone modifier.
+// zone modifier. possible_users_query() must find each object of a schema in which this finds one.
 Names names_used(std::string_view sql, bool has_zone_argument);
 
 }  // namespace lockstep::library

@@ -68,6 +68,8 @@ class Stream {
   // Unlike the SQL functions of the same names, these survive the loss of a node.
   [[nodiscard]] const Counters& counters() const { return server_.counters.values(); }
   [[nodiscard]] const Pragmas& pragmas() const { return pragmas_; }
+  // That of the last statement, if the server has named it. It names only a committed schema.
+  [[nodiscard]] std::optional<std::int64_t> schema_version() const { return schema_version_; }
   // The caller may rely on TEMP objects or attached databases.
   [[nodiscard]] bool has_objects() const { return objects_ != Objects::none; }
   // The node that ran the last statement knows the option c-api, so the counters are exact.

@@ -38,12 +38,15 @@ constexpr auto kUnknownCodes = std::to_array<std::string_view>({"OUTCOME_UNKNOWN
 constexpr auto kTransientCodes = std::to_array<std::string_view>(
     {"STREAM_EXPIRED", "TRANSACTION_ABORTED", "TRANSACTION_TIMEOUT", "UNAVAILABLE"});
 
-// The beginnings of queries of Ruby's driver, of clients/c/own_names.cc and quoting.cc, and of the
-// checks of the database's path.
+// The beginnings of queries of Ruby's driver, of the library's checks of names (also as earlier
+// releases send them) and of quoting, and of the checks of the database's path.
 constexpr auto kDriverQueries = std::to_array<std::string_view>(
     {"PRAGMA encoding", "PRAGMA main.schema_version", "PRAGMA lockstep_dqs_",
      "SELECT 'function', name FROM pragma_function_list UNION ",
      "SELECT type || ' ' || name, sql FROM sqlite_master ",
+     "SELECT kind, name FROM (SELECT 'function' AS kind, ",
+     "SELECT type || ' ' || name, sql FROM (SELECT *, ",
+     "SELECT 1 FROM pragma_schema_version WHERE CASE ",
      "SELECT 1 FROM main.sqlite_master WHERE name NOT GLOB 'sqlite_*' LIMIT 1",
      "SELECT printf('DROP %s IF EXISTS main."});
 
