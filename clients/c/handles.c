@@ -233,7 +233,7 @@ bool shim_set_column_count(sqlite3_stmt* statement, int count) {
 bool shim_set_column(sqlite3_stmt* statement, int column, const char* const texts[5]) {
   static const int kinds[] = {COLNAME_NAME, COLNAME_DECLTYPE, COLNAME_DATABASE, COLNAME_TABLE,
                               COLNAME_COLUMN};
-  for (int i = 0; i < ArraySize(kinds); ++i)
+  for (int i = texts[0] ? 0 : 1; i < ArraySize(kinds); ++i)
     if (sqlite3VdbeSetColName((Vdbe*)statement, column, kinds[i], texts[i], SQLITE_TRANSIENT) !=
         SQLITE_OK)
       return false;
@@ -241,12 +241,10 @@ bool shim_set_column(sqlite3_stmt* statement, int column, const char* const text
 }
 
 // Only a statement that SQLite steps uses its current time, so the field can serve as a mark.
-void shim_note_column_use(sqlite3_stmt* statement) {
-  AtomicStore(&((Vdbe*)statement)->iCurrentTime, 1);
-}
-
-bool shim_has_column_use(sqlite3_stmt* statement) {
-  return AtomicLoad(&((Vdbe*)statement)->iCurrentTime) != 0;
+bool shim_raise_mark(sqlite3_stmt* statement, int level) {
+  if (AtomicLoad(&((Vdbe*)statement)->iCurrentTime) >= level) return false;
+  AtomicStore(&((Vdbe*)statement)->iCurrentTime, level);
+  return true;
 }
 
 sqlite3_value* shim_argument(sqlite3_stmt* statement, int index) {

@@ -73,12 +73,12 @@ bool shim_is_local(sqlite3_stmt* statement);
 // `explain` is the result of sqlite3_stmt_isexplain().
 void shim_set_kind(sqlite3_stmt* statement, bool is_read_only, int explain);
 // These two return false without memory. The texts are the name, the declared type, the database,
-// the table and the original column, and may be null.
+// the table and the original column, and may be null. A null name keeps the present one.
 bool shim_set_column_count(sqlite3_stmt* statement, int count);
 bool shim_set_column(sqlite3_stmt* statement, int column, const char* const texts[5]);
-// The program has asked about the statement's columns. These two take no lock.
-void shim_note_column_use(sqlite3_stmt* statement);
-bool shim_has_column_use(sqlite3_stmt* statement);
+// Raises the statement's mark, which starts at 0, to `level`. Returns whether it was lower. This
+// takes no lock.
+bool shim_raise_mark(sqlite3_stmt* statement, int level);
 sqlite3_value* shim_argument(sqlite3_stmt* statement, int index);  // The first has index 0.
 
 // These calls mark the life of one execution, and call the program's trace callback. A statement

@@ -21,12 +21,16 @@ void Statement::set_columns(const std::vector<client::Column>& columns) {
     throw std::length_error("the server's response has more columns than SQLite allows");
   columns_.clear();
   if (!shim_set_column_count(handle_, static_cast<int>(columns.size()))) throw std::bad_alloc();
+  write_columns(columns, true);
+}
+
+void Statement::write_columns(const std::vector<client::Column>& columns, bool with_names) {
   const auto or_null = [](const std::string& text) {
     return text.empty() ? nullptr : text.c_str();
   };
   for (int index = 0; const client::Column& each : columns) {
-    const std::array texts{each.name.c_str(), or_null(each.declared_type), or_null(each.database),
-                           or_null(each.table), or_null(each.origin)};
+    const std::array texts{with_names ? each.name.c_str() : nullptr, or_null(each.declared_type),
+                           or_null(each.database), or_null(each.table), or_null(each.origin)};
     if (!shim_set_column(handle_, index++, texts.data())) throw std::bad_alloc();
   }
   columns_ = columns;
@@ -37,12 +41,49 @@ void Statement::set_description(const client::StatementResult& description) {
   prepared_.emplace(connection_.database().statements, remote_, description);
 }
 
+// This function owns no object, because a handler may leave it with longjmp().
+void Statement::note_column_use(client::ColumnUse use) {
+  if (needs_current_description(use)) {
+    connection_.clear_interrupt_if_idle();
+    ticket_ = start_description();
+    take_current_description(connection_.caller().finish(ticket_));
+  }
+  has_shown_names_ |= use == client::ColumnUse::names;
+}
+
+bool Statement::needs_current_description(client::ColumnUse use) {
+  if (!prepared_ || prepared_->has_succeeded()) return false;
+  const BlockedSignals blocked;
+  if (!prepared_->note_column_use(use) || phase_ == Phase::waiting || !description_verdict_.is_ok())
+    return false;
+  // This stays if the request throws, or a handler leaves it.
+  description_verdict_ = cluster_error(
+      "the statement did not run, because the types of its columns could not be read. Prepare it "
+      "again");
+  return true;
+}
+
+// The program may still hold the names that it has read, and they must stay valid until the step.
+void Statement::take_current_description(Response response) {
+  if (response.verdict.is_ok()) {
+    const std::vector<client::Column>& columns = response.result.columns;
+    if (has_shown_names_ && columns.size() == columns_.size()) {
+      const std::vector<client::Column> shown = columns_;
+      write_columns(columns, false);
+      for (std::size_t i = 0; i < shown.size(); ++i) columns_[i].name = shown[i].name;
+    } else {
+      set_columns(columns);
+    }
+    prepared_.emplace(connection_.database().statements, remote_, response.result);
+  }
+  description_verdict_ = std::move(response.verdict);
+}
+
 // Returns whether the description may be outdated. Signals are blocked here and below, because a
 // handler that leaves with longjmp() would keep the cache's lock.
 bool Statement::note_execution(const client::StatementResult& result) {
   if (!prepared_ || (verdict_.is_ok() && prepared_->has_succeeded())) return false;
   const BlockedSignals blocked;
-  if (shim_has_column_use(handle_)) prepared_->note_column_use();
   if (verdict_.is_ok()) return prepared_->note_success(result);
   prepared_->note_failure(verdict_.code);
   return false;
@@ -51,7 +92,6 @@ bool Statement::note_execution(const client::StatementResult& result) {
 void Statement::forget_description() {
   if (prepared_ && !prepared_->has_succeeded()) {
     const BlockedSignals blocked;
-    if (shim_has_column_use(handle_)) prepared_->note_column_use();
     prepared_->note_finalization();
   }
   prepared_.reset();
@@ -120,7 +160,9 @@ bool Statement::has_rolled_back() {
 }
 
 bool Statement::send() {
-  if (remote_.kind != client::Statement::Kind::rollback) verdict_ = connection_.obstacle(remote_);
+  verdict_ = std::exchange(description_verdict_, {});
+  if (verdict_.is_ok() && remote_.kind != client::Statement::Kind::rollback)
+    verdict_ = connection_.obstacle(remote_);
   if (!verdict_.is_ok()) return false;
   Request request = connection_.request_for(remote_);
   for (int i = 0; i < sqlite3_bind_parameter_count(handle_); ++i) {

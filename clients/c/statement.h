@@ -26,6 +26,9 @@ class Statement {
   Statement(Connection& connection, sqlite3_stmt* handle, client::Statement remote, Use use);
 
   void set_description(const client::StatementResult& description);
+  // The program is about to ask about the columns. If their description must be current and is a
+  // remembered one, this asks the server. If that fails, the next step reports the error.
+  void note_column_use(client::ColumnUse use);
   // These have the meaning of sqlite3_step(), sqlite3_reset(), sqlite3_stmt_explain() and
   // sqlite3_finalize(). The last leaves the handle to SQLite.
   int step();
@@ -37,6 +40,9 @@ class Statement {
   enum class Phase : std::uint8_t { ready, waiting, reading, halted };
 
   void set_columns(const std::vector<client::Column>& columns);
+  void write_columns(const std::vector<client::Column>& columns, bool with_names);
+  bool needs_current_description(client::ColumnUse use);
+  void take_current_description(Response response);
   bool note_execution(const client::StatementResult& result);
   void forget_description();
   bool execute();
@@ -58,6 +64,8 @@ class Statement {
   bool was_in_transaction_ = false;               // Before the last execution.
   std::optional<client::PreparedText> prepared_;  // It has a value if `remote_` was described.
   std::vector<client::Column> columns_;
+  bool has_shown_names_ = false;
+  Verdict description_verdict_;  // See note_column_use().
   client::Spool rows_;
   client::Row row_;
   std::optional<std::int64_t> changes_;

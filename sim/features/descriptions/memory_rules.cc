@@ -8,7 +8,8 @@ std::string_view MemoryRules::objection(const Text& text, bool describes,
   if (connection.has_temp_table) return "its connection has a TEMP table";
   if (text.kind == Text::Kind::pragma) return "the PRAGMA reads the database";
   if (describes) {
-    if (inspected_.contains(text.sql)) return "the program reads the columns of a * before a step";
+    if (inspected_.contains(text.sql))
+      return "the program reads its types, or the columns of its *, before a step";
     return proven_.contains(text.sql) ? "" : "the text has not run, or was in doubt afterwards";
   }
   if (text.kind != Text::Kind::pragma_without_effect) return "the statement uses the database";

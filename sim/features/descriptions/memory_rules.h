@@ -31,8 +31,12 @@ class MemoryRules {
   void note_success(const Text& text) { proven_.insert(text.sql); }
   // The statement has failed to compile at a step, or was finalized without one.
   void note_doubt(const Text& text) { proven_.erase(text.sql); }
-  void note_column_use(const Text& text) {
-    if (text.expands_star) inspected_.insert(text.sql);
+  // The program reads the columns before a step. Returns whether what it reads must be current.
+  bool note_column_use(const Text& text, bool reads_types) {
+    const bool is_sql = text.kind == Text::Kind::query || text.kind == Text::Kind::change;
+    if (!is_sql || !(reads_types || text.expands_star)) return false;
+    inspected_.insert(text.sql);
+    return true;
   }
   // Returns the server's last answer for a PRAGMA without effect, which the caller keeps current.
   std::string& pragma_answer(const Text& text, bool describes) {

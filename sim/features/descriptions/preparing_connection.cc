@@ -190,10 +190,25 @@ void PreparingConnection::prepare(std::optional<Handle>& handle) {
   handle.emplace(
       &text, client::PreparedText(process_.cache, client::Statement(text.sql), returned.result),
       returned.has_sent ? "" : answer_text(real_client::seen_description(returned.result)));
-  // This is rare for a star, because the process then never remembers the text again.
-  if (!rng_.chance(1, text.expands_star ? 40 : 2)) return;
-  handle->prepared.note_column_use();
-  process_.rules.note_column_use(text);
+  // These are rare where the process then never remembers the text again.
+  if (rng_.chance(1, text.expands_star ? 60 : 2)) read_columns(handle, client::ColumnUse::names);
+  if (handle && rng_.chance(1, 120)) read_columns(handle, client::ColumnUse::types);
+}
+
+void PreparingConnection::read_columns(std::optional<Handle>& handle, client::ColumnUse use) {
+  const Text& text = *handle->text;
+  const bool must_be_current =
+      process_.rules.note_column_use(text, use == client::ColumnUse::types);
+  if (handle->prepared.note_column_use(use)) {
+    const Returned returned = ask(text, client::Statement::describing(text.sql));
+    if (!returned.outcome) return finalize(handle);
+    handle.emplace(
+        &text, client::PreparedText(process_.cache, client::Statement(text.sql), returned.result),
+        "");
+  }
+  if (must_be_current)
+    expect("call answered without the server", text, true,
+           handle->remembered.empty() ? "" : "the program then read remembered columns");
 }
 
 void PreparingConnection::step(Handle& handle) {

@@ -63,6 +63,7 @@ class PreparingConnection {
   void reconnect();
 
   void prepare(std::optional<Handle>& handle);
+  void read_columns(std::optional<Handle>& handle, client::ColumnUse use);
   void step(Handle& handle);
   void finalize(std::optional<Handle>& handle);
   void prepare_in_failed_transaction();

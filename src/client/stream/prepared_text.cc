@@ -34,6 +34,7 @@ PreparedText::PreparedText(StatementCache& cache, const Statement& statement,
     : cache_(cache) {
   if (!can_remember(statement, description)) return;
   text_ = statement.sql;
+  is_pragma_ = !statement.pragma.empty();
   description_.scope = description.scope;
   description_.is_remembered = description.is_remembered;
   if (description.is_remembered) return;
@@ -44,13 +45,20 @@ PreparedText::PreparedText(StatementCache& cache, const Statement& statement,
     cache_.add(StatementCache::Part::description, text_, description_);
 }
 
-// Active Record reads the names before the step, and would put values under the wrong ones after a
-// DROP COLUMN. Without a star, a statement has the same columns or does not compile.
-void PreparedText::note_column_use() noexcept try {
-  if (!has_succeeded_ && may_expand_star(text_) && !LOCKSTEP_BUG(star_description_remembered))
+// Sequel converts values by the types that it reads before the step. Active Record reads the names
+// then, and would put values under the wrong ones after a DROP COLUMN. Without a star, a statement
+// has the same names or does not compile. The columns of a PRAGMA do not depend on the schema.
+bool PreparedText::note_column_use(ColumnUse use) noexcept {
+  const bool needs_types = use == ColumnUse::types && !LOCKSTEP_BUG(declared_types_remembered);
+  if (has_succeeded_ || text_.empty() || is_pragma_ ||
+      !(needs_types || (may_expand_star(text_) && !LOCKSTEP_BUG(star_description_remembered))))
+    return false;
+  try {
     cache_.exclude(text_);
-} catch (const std::bad_alloc&) {
-  text_.clear();  // The cache has no entry for the text, and must not get this description.
+  } catch (const std::bad_alloc&) {
+    text_.clear();  // The cache has no entry for the text, and must not get this description.
+  }
+  return description_.is_remembered && !LOCKSTEP_BUG(first_column_use_remembered);
 }
 
 // The statement may have committed, so a lack of memory must not make it fail.

@@ -6,11 +6,18 @@
 // none but the constructor throws.
 #pragma once
 
+#include <cstdint>
 #include <string>
 
 #include "client/stream/statement_cache.h"
 
 namespace lockstep::client {
+
+// What a program asks about the columns of a statement.
+enum class ColumnUse : std::uint8_t {
+  names,  // Their number or their names.
+  types,  // Their declared types or their origins.
+};
 
 class PreparedText {
  public:
@@ -22,8 +29,9 @@ class PreparedText {
   // Until then, the functions below may take the cache's lock. Afterwards only note_failure() does.
   [[nodiscard]] bool has_succeeded() const { return has_succeeded_; }
 
-  // The program has asked for the number, the names, the types or the origins of the columns.
-  void note_column_use() noexcept;
+  // The program is about to ask about the columns. Returns whether the statement must be described
+  // again first, because the answer must be current and its description was remembered.
+  [[nodiscard]] bool note_column_use(ColumnUse use) noexcept;
   // Returns whether the statement must be described again: its description was remembered, and it
   // may have run on another schema, where its columns have other origins.
   [[nodiscard]] bool note_success(const StatementResult& result) noexcept;
@@ -35,6 +43,7 @@ class PreparedText {
   StatementCache& cache_;
   std::string text_;  // It is empty if such a statement is never remembered.
   StatementResult description_;
+  bool is_pragma_ = false;
   bool was_stepped_ = false;
   bool has_succeeded_ = false;
 };

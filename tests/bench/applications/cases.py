@@ -40,7 +40,7 @@ CASES = (
     Case("PDO", "a job queued, claimed and deleted", "jobs", 1, 10, Targets(9), Targets()),
     Case("PDO", "1,000 rows", "rows", 1000, 20, Targets(loopback=3.5)),
     Case("PDO", "100,000 rows", "rows", 100000, 1, Targets(2, loopback=2.0)),
-    Case("Active Record", "30 reads", "page", 30, 8, Targets(60, 2.0), Targets(30, 1.35)),
+    Case("Active Record", "30 reads", "page", 30, 8, Targets(84, 2.0), Targets(42, 1.35)),
     Case("Active Record", "30 reads with `includes`", "includes", 30, 4, Targets(100), Targets()),
     Case("Active Record", "`create!`", "create", 1, 20, Targets(3), Targets()),
     Case("Active Record", "a test with ten records", "rails_test", 10, 4, Targets(41)),

@@ -68,6 +68,10 @@ class Statement:
                            for fact in COLUMN_FACTS)
                      for column in range(sqlite.sqlite3_column_count(self.handle)))
 
+    def names(self) -> list[bytes]:
+        return [sqlite.sqlite3_column_name(self.handle, column)
+                for column in range(sqlite.sqlite3_column_count(self.handle))]
+
     def describe(self, with_columns: bool = True) -> Description:
         if self.error:
             return Description(self.error)
