@@ -228,7 +228,7 @@ struct StreamProgress {
   std::optional<RowId> locked_row = {};     // The job was undone because of StreamWork::locked.
   std::optional<CommandResult> known = {};  // What the lookup of the key found.
   bool is_fenced = false;
-  bool is_empty_commit = false;  // See StreamWork::may_commit_empty.
+  bool is_empty_commit = false;  // It commits at most its key. See StreamWork::may_commit_empty.
   // After the last statement, if that schema is committed and no private object can hide a table.
   std::optional<SchemaVersion> schema_version = {};
   // Without the reads from a snapshot. A failed statement is listed only for a constraint error,

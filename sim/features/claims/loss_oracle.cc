@@ -51,10 +51,10 @@ std::optional<Sign> exception_for(const Transaction& transaction, const Round& r
   if (round.kill && has_seen_lost_commit(transaction, round, ledger, commits))
     return Sign::lost_with_commit;
   if (has_lost_node && has_paused_too_long(transaction, round)) return Sign::lost_after_pause;
-  // Its COMMIT has released the writer, and has left no key from which to learn that.
+  // Its COMMIT has released the writer, and only the dead node knew that.
   const TimePoint called = transaction.commit_called.time;
-  if (transaction.only_polls() && called != kNever &&
-      (transaction.has_lost_response || (round.kill && called <= round.kill->time)))
+  const bool has_lost_witness = has_lost_node || (round.kill && round.kill->term);
+  if (transaction.only_polls() && has_lost_witness && called <= round.kill->time)
     return Sign::lost_empty_commit;
   // The node rolls a transaction back when a baton comes twice, even if its COMMIT is under way.
   if ((transaction.has_lost_response && called == kNever) || transaction.has_reused_baton)

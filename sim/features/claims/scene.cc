@@ -56,6 +56,11 @@ class SceneDraws {
   Transaction notes(std::size_t count) { return repeated({.kind = OperationKind::note}, count); }
   Transaction poll() { return repeated({.kind = OperationKind::poll}, 1); }
 
+  void cue_in_poll_instead() {
+    scene_.program.clear();
+    cue_in(poll(), true);
+  }
+
   // The cued transaction changes nothing, but would undo the next one if it ran again.
   void cue_in_idle_set() {
     const auto set = [this](std::int64_t value) {
@@ -87,6 +92,12 @@ class SceneDraws {
     strike(StrikeKind::kill, rng_.chance(3, 4) ? StrikeTarget::own_node : StrikeTarget::leader,
            length);
     scene_.pause = up_to(milliseconds(one_of(rng_, {0, 0, 0, 100, 1'000})));
+    if (rng_.derive("kill of a poll", static_cast<std::uint64_t>(round_)).chance(1, 5)) {
+      // The node may die when the COMMIT has released the writer, and another client has taken it.
+      cue_in_poll_instead();
+      scene_.pause = {};
+      scene_.rivals = 2;
+    }
     if (!rng_.derive("unsent entries", static_cast<std::uint64_t>(round_)).chance(1, 6)) return;
     // The leader dies with entries that it has not sent. No node has missed it before the kill.
     scene_.uses_follower = false;
@@ -101,6 +112,14 @@ class SceneDraws {
     compete();
     scene_.mishap = draw_any_mishap(rng_);
     scene_.copies_claims = rng_.chance(1, 2);
+    Rng rng = rng_.derive("reset of a poll", static_cast<std::uint64_t>(round_));
+    if (!rng.chance(1, 3)) return;
+    // Rows arrive between the attempts of a poll's COMMIT, so that a repeat of the poll would fail.
+    cue_in_poll_instead();
+    scene_.mishap = one_of(rng, {Mishap::lost_response, Mishap::early_reset});
+    scene_.writes.emplace_back();
+    // The first attempt then still waits for the entries before it when the second arrives.
+    if (rng.chance(1, 2)) scene_.prelude = Scene::Prelude::stalled_logs;
   }
 
   void ended() {
@@ -169,6 +188,7 @@ class SceneDraws {
     strike(StrikeKind::isolate_and_freeze, StrikeTarget::leader,
            scene_.pause + up_to(milliseconds(100)));
     scene_.writes = {failover()};
+    may_lose_response();
   }
 
   // A poll reads rows that commit late, or never.
@@ -178,6 +198,13 @@ class SceneDraws {
     scene_.prelude = is_isolated ? Scene::Prelude::isolated_leader : Scene::Prelude::stalled_logs;
     if (is_isolated) scene_.uses_follower = false;
     cue_in(poll(), true);
+    may_lose_response();
+  }
+
+  // The retry of a COMMIT must not succeed if its first attempt has failed.
+  void may_lose_response() {
+    if (rng_.derive("lost response", static_cast<std::uint64_t>(round_)).chance(1, 3))
+      scene_.mishap = Mishap::lost_response;
   }
 
   void late_request() {

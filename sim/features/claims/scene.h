@@ -16,7 +16,14 @@
 namespace lockstep::sim::claims {
 
 // What the network does to one request.
-enum class Mishap : std::uint8_t { none, lost_request, late_request, lost_response, slow_response };
+enum class Mishap : std::uint8_t {
+  none,
+  lost_request,
+  late_request,
+  early_reset,  // The request arrives in time, but its connection breaks while it may still run.
+  lost_response,
+  slow_response,
+};
 
 // A fault of a node.
 struct Strike {

@@ -77,16 +77,15 @@ std::shared_ptr<Flight> StagedNetwork::send(std::size_t machine, api::Request re
   // A proxy does not pass every close on.
   flight->sees_close = rng_.chance(1, 2);
   request.demand = flight->demand;
-  if (mishap == Mishap::lost_request || mishap == Mishap::late_request) {
+  const bool is_abandoned = mishap == Mishap::late_request || mishap == Mishap::early_reset;
+  if (mishap == Mishap::lost_request || is_abandoned)
     world_.queue().after(microseconds(rng_.below(3'000)),
                          [flight] { flight->finish(Flight::End::reset); });
-    if (mishap == Mishap::lost_request) return flight;
+  if (mishap == Mishap::lost_request) return flight;
+  if (mishap == Mishap::late_request)
     delay += draw_between(rng_, {}, milliseconds(one_of(rng_, {10, 300, 300})));
-  }
-  transaction_->has_lost_response |=
-      mishap == Mishap::late_request || mishap == Mishap::lost_response;
-  deliver({machine, std::move(request), delay, mishap == Mishap::late_request ? nullptr : flight,
-           mishap});
+  transaction_->has_lost_response |= is_abandoned || mishap == Mishap::lost_response;
+  deliver({machine, std::move(request), delay, is_abandoned ? nullptr : flight, mishap});
   return flight;
 }
 

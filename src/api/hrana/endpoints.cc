@@ -29,6 +29,9 @@
 namespace lockstep::api::hrana {
 namespace {
 
+// A COMMIT that takes longer has met a fault, and its retry asks the leader instead.
+constexpr Duration kEmptyCommitAwaited = seconds(2);
+
 using Parsed = std::expected<Pipeline, Failure>;
 
 void refuse(Exchange& exchange, const Failure& why) {
@@ -226,6 +229,37 @@ Failure failure_of_spent(const Sessions::Spent& spent) {
                  spent.reason);
 }
 
+// The client has lost a response, so it can never learn the stream's next baton.
+void close_after_reuse(Context& context, node::StreamId stream, const Baton& baton) {
+  node::Streams& streams = context.node.streams();
+  if (!sessions_of(context).was_last_used(stream, baton)) return;
+  if (!streams.is_autocommit(stream)) LOCKSTEP_DEFENCE(reused_baton_ends_transaction);
+  streams.close(stream, "one of its batons was used twice");
+}
+
+// Returns false unless the request is the retry of an empty commit that is running here, or has
+// succeeded. The lookup of its key would find nothing, and the client would repeat the transaction.
+bool answer_empty_commit(Context& context, Exchange& exchange, const Pipeline& pipeline,
+                         const Baton& baton) {
+  const std::optional<node::IdempotencyKey> key = key_for(exchange, pipeline);
+  if (!key) return false;
+  Sessions& sessions = sessions_of(context);
+  const EmptyCommits::Id id(baton, *key);
+  if (const auto success = sessions.empty_commits().success_of(id)) {
+    forget_position(exchange);
+    close_after_reuse(context, baton.owner->stream, baton);
+    exchange.responder.answer(repeated_response(sessions, exchange, pipeline, baton, *success));
+    return true;
+  }
+  const std::optional<TimePoint> since = sessions.empty_commits().running_since(id);
+  if (!since || context.clock.now() - *since >= kEmptyCommitAwaited) return false;
+  forget_position(exchange);
+  refuse(exchange, failure(kOutcomeUnknown,
+                           "an earlier attempt of this COMMIT is still running; send the request "
+                           "again, with the same baton and Idempotency-Key"));
+  return true;
+}
+
 // Continues a stream that its baton holds, or that this node owns or has owned.
 void continue_here(Context& context, ExchangePtr exchange, Pipeline pipeline, Baton baton) {
   node::Streams& streams = context.node.streams();
@@ -237,6 +271,7 @@ void continue_here(Context& context, ExchangePtr exchange, Pipeline pipeline, Ba
     }
     sessions.expire(*stream, "the server is closing it");
   }
+  if (baton.owner && answer_empty_commit(context, *exchange, pipeline, baton)) return;
   LostStream lost{.cause = "node " + context.self.value + " no longer has it"};
   if (Sessions::Spent* const found = sessions.find_spent(baton, exchange->user)) {
     if (found->was_used) forget_position(*exchange);
@@ -244,11 +279,7 @@ void continue_here(Context& context, ExchangePtr exchange, Pipeline pipeline, Ba
     const bool reports = !has_key(*exchange) && !std::exchange(found->is_reported, true);
     const Sessions::Spent spent = *found;
     found->is_ended = found->is_ended || ends_transaction(pipeline);
-    // The client has lost a response, so it can never learn the stream's next baton.
-    if (sessions.was_last_used(spent.stream, baton)) {
-      if (!streams.is_autocommit(spent.stream)) LOCKSTEP_DEFENCE(reused_baton_ends_transaction);
-      streams.close(spent.stream, "one of its batons was used twice");
-    }
+    close_after_reuse(context, spent.stream, baton);
     if (reports) return refuse(*exchange, failure_of_spent(spent));
     lost = {.cause = spent.was_used ? "one of its batons was used twice" : spent.cause,
             .is_unused = !spent.was_used,

@@ -25,6 +25,7 @@
 #include "base/instruments.h"
 #include "base/no_memory.h"
 #include "node/stream/streams.h"
+#include "sql/idempotency/stored_outcomes.h"
 #include "sql/util/script.h"
 #include "sql/util/sql_text.h"
 #include "wire/command.h"
@@ -75,6 +76,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
         body_(pipeline_.endpoint) {
     // A request that continues a transaction has a baton that works once, so no repeat runs here.
     if (has_key_ && !(baton_ && baton_->in_transaction)) lookup_ = request;
+    if (may_commit_empty(request))
+      context_.sessions->empty_commits().begin(empty_commit_.emplace(*baton_, *request.key),
+                                               context_.clock.now());
   }
 
   [[nodiscard]] node::StepOptions step_options() const {
@@ -127,6 +131,15 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   Step& step() {
     CHECK(steps_.size() < operation().steps.size());
     return operation().steps[steps_.size()];
+  }
+
+  // Only the leader knows whether the transaction has changed anything. If it has, the key stores
+  // the same response that this node remembers.
+  [[nodiscard]] bool may_commit_empty(const node::StreamRequest& request) const {
+    return options_.empty_commit && request.chain_length == 1 && baton_ && baton_->owner &&
+           baton_->in_transaction &&
+           control_of(pipeline_.operations.front().steps.front()) ==
+               sql::TransactionControl::commit;
   }
 
   [[nodiscard]] bool names_schema_version() const {
@@ -267,6 +280,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     has_run_ahead_ = streams_.has_run_ahead(stream_);
     note_stamp();
     has_stored_outcomes_ = has_key_ && streams_.has_stored_outcomes(stream_);
+    if (empty_commit_ && reply && has_stored_outcomes_) note_commit(*reply);
+    if (empty_commit_ && !reply && LOCKSTEP_BUG(failed_empty_commit_remembered)) note_commit({});
     if (std::exchange(ends_transaction_, false) && !streams_.is_open(stream_))
       ended_while_closed_ = true;
     if (is_autocommit()) loss_ = Loss::none;
@@ -302,6 +317,13 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       return std::move(*json);
     };
     work_then(context_, weight >= kOffloadBytes(), std::move(render), then(&PipelineRun::record));
+  }
+
+  void note_commit(const sql::StatementOutcome& outcome) {
+    const sql::ExecutedStatement commit{.outcome = outcome};
+    committed_ = {
+        .bytes = sql::stored_bytes_in(sql::outcomes_to_store(0, {&commit, 1}).value()).value(),
+        .state = streams_.state(stream_)};
   }
 
   void note_stamp() {
@@ -428,6 +450,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
 
   void respond(node::RequestEnd end) {
     using Kind = node::StreamError::Kind;
+    if (empty_commit_)
+      context_.sessions->empty_commits().end(*empty_commit_, std::move(committed_));
     const bool is_repeated = end && end->has_value();
     const bool had_no_effect =
         end ? !is_repeated && !may_have_effect_
@@ -481,6 +505,9 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
   std::optional<node::StreamRequest> lookup_;
   bool has_missed_write_ = false;  // A statement that may write has failed or was skipped.
   bool may_miss_write_ = false;    // That is so if the current statement fails.
+
+  std::optional<EmptyCommits::Id> empty_commit_;   // See may_commit_empty().
+  std::optional<node::StoredResponse> committed_;  // Its response, once it has succeeded.
 
   std::size_t next_ = 0;            // The index of the current operation.
   std::vector<StepOutcome> steps_;  // Those of the current batch that are done.

@@ -1,5 +1,5 @@
-// The response to a request whose idempotency key shows that it was carried out before. Event-loop
-// thread only.
+// The response to a request that was carried out before, as its idempotency key or the node's
+// memory of an empty commit shows. Event-loop thread only.
 #pragma once
 
 #include <optional>

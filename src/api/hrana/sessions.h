@@ -1,5 +1,5 @@
 // What a node remembers about Hrana's streams: the baton and the stored SQL of each stream that it
-// owns, and the batons that it knows to be spent. Event-loop thread only.
+// owns, the batons that it knows to be spent, and its empty commits. Event-loop thread only.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "api/hrana/baton.h"
+#include "api/hrana/empty_commits.h"
 #include "api/hrana/failure.h"
 #include "api/hrana/pipeline.h"
 #include "base/instruments.h"
@@ -78,6 +79,8 @@ class Sessions {
   std::string issue(Baton baton, std::string_view user);
   Nonce draw_nonce();
 
+  [[nodiscard]] EmptyCommits& empty_commits() { return empty_commits_; }
+
   [[nodiscard]] bool has_stored_sql(node::StreamId stream) const;
   // Carries out the pipeline's `store_sql` and `close_sql`, and gives each of its ids the text that
   // the id has at that point. After a failure, the stream's stored SQL is unchanged.
@@ -113,6 +116,7 @@ class Sessions {
   std::unordered_map<SpentKey, Spent, SpentHash> spent_;  // house: it is never iterated
   std::deque<SpentKey> spent_order_;                      // Oldest first.
   std::size_t stored_bytes_ = 0;
+  EmptyCommits empty_commits_;
 };
 
 }  // namespace lockstep::api::hrana

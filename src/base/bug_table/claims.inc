@@ -23,3 +23,7 @@
  "a commit without an entry succeeds although its leader's term has ended while it waited"},
 {"empty_commit_in_one_request",
  "a whole transaction in one request stores no key if it changes nothing, so a late copy runs again"},
+{"empty_commit_forgotten",
+ "a node forgets its empty commits, so a lost response makes the client repeat the transaction"},
+{"failed_empty_commit_remembered",
+ "a node tells the retry of a COMMIT with the option empty-commit that it succeeded, although it failed"},

@@ -65,6 +65,18 @@ TEST_F(HranaSessions, a_portable_baton_is_reported_again_after_each_use) {
   }
 }
 
+TEST_F(HranaSessions, only_the_newest_empty_commits_are_kept) {
+  const auto id = [](std::uint64_t n) { return EmptyCommits::Id({.nonce = {.low = n}}, {"k"}); };
+  EmptyCommits& commits = sessions_.empty_commits();
+  for (std::uint64_t n = 0; n <= EmptyCommits::kSuccessesMax; ++n) {
+    commits.begin(id(n), {});
+    commits.end(id(n), node::StoredResponse{std::to_string(n)});
+  }
+  EXPECT_FALSE(commits.success_of(id(0)));
+  EXPECT_EQ(commits.success_of(id(1)).value().bytes, "1");
+  EXPECT_FALSE(commits.running_since(id(1)));
+}
+
 TEST_F(HranaSessions, only_the_newest_spent_batons_are_kept_and_only_for_their_user) {
   const Baton baton = open(1);
   sessions_.remove(1, "idle", Reason::idle);

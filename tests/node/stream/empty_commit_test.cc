@@ -53,18 +53,138 @@ TEST_F(EmptyCommit, two_hundred_polls_append_no_entry_on_the_leader_or_through_a
   EXPECT_TRUE(has_metric(leader_, "lockstep_transaction_empty_commits_total 400"));
 }
 
-TEST_F(EmptyCommit, the_retry_after_a_lost_response_finds_no_key) {
+TEST_F(EmptyCommit, the_retry_after_a_lost_response_succeeds_on_any_node_without_an_entry) {
   begin_cluster();
-  for (const std::size_t machine : {a_, b_}) {
-    Connection connection = worker(a_);
+  const Requests requests{execute("COMMIT"), R"({"type":"get_autocommit"})"};
+  const auto results_in = [](const Response& response) {
+    return response.http.body.substr(response.http.body.find(R"("results")"));
+  };
+  for (const std::size_t owner : {leader_, a_}) {
+    Connection connection{.machine = owner, .options = "empty-commit, resume, writer, c-api"};
+    ASSERT_EQ(sql(connection, "PRAGMA recursive_triggers=ON"), "ok");
+    ASSERT_EQ(sql(connection, kSmall), "ok");
+    begin_with(connection);
+    const Connection before = connection;
+    const Extras extras = new_key();
+    const Response first = pipeline(connection, requests, extras);
+    ASSERT_EQ(first.results, "ok | ok");
+    ASSERT_EQ(outcome(send(leader_, kSmall)), "ok");
+    const LogIndex end = core(leader_).last_index();
+    for (const std::size_t machine : {leader_, a_, b_}) {
+      Connection retrying = before;
+      retrying.machine = machine;
+      const Response again = pipeline(retrying, requests, extras);
+      ASSERT_EQ(again.results, first.results);
+      EXPECT_EQ(results_in(again), results_in(first));
+      EXPECT_EQ(again.header("X-Lockstep-Replayed"), "true");
+      EXPECT_EQ(sql(retrying, "PRAGMA recursive_triggers"), "1");
+      EXPECT_EQ(sql(retrying, "SELECT total_changes()"), "1");
+    }
+    EXPECT_EQ(core(leader_).last_index(), end);
+  }
+}
+
+TEST_F(EmptyCommit, a_retry_does_not_stop_the_first_attempt_while_that_is_running) {
+  begin_cluster();
+  for (const std::size_t owner : {leader_, a_}) {
+    world->machine(leader_).hold_applier(true);
+    send(leader_, kSmall);
+    Connection connection = worker(owner);
     begin_with(connection);
     Connection retrying = connection;
-    retrying.machine = machine;
+    retrying.machine = b_;
     const Extras extras = new_key();
-    ASSERT_EQ(pipeline(connection, {execute("COMMIT")}, extras).results, "ok");
-    EXPECT_TRUE(
-        pipeline(retrying, {execute("COMMIT")}, extras).results.ends_with("STREAM_EXPIRED"));
+    const Asked committing = post(connection, {execute("COMMIT")}, extras);
+    let_arrive();
+    EXPECT_EQ(pipeline(retrying, {execute("COMMIT")}, extras).results, "500 OUTCOME_UNKNOWN");
+    world->machine(leader_).hold_applier(false);
+    EXPECT_EQ(await(connection, committing).results, "ok");
+    EXPECT_EQ(pipeline(retrying, {execute("COMMIT")}, extras).results, "ok");
   }
+}
+
+TEST_F(EmptyCommit, the_retry_of_a_commit_that_is_stuck_asks_the_leader) {
+  begin_cluster();
+  world->machine(leader_).hold_applier(true);
+  send(leader_, kSmall);
+  Connection connection = worker(a_);
+  begin_with(connection);
+  const Extras extras = new_key();
+  post(connection, {execute("COMMIT")}, extras);
+  world->run_for(milliseconds(2'100));
+  const Asked retry = post(connection, {execute("COMMIT")}, extras);
+  let_arrive();
+  world->machine(leader_).hold_applier(false);
+  EXPECT_EQ(await(connection, retry).results, "400 STREAM_EXPIRED");
+}
+
+TEST_F(EmptyCommit, only_the_same_request_with_the_same_key_is_told_of_the_success) {
+  begin_cluster();
+  Connection connection = worker(a_);
+  begin_with(connection);
+  const Connection before = connection;
+  ASSERT_EQ(pipeline(connection, {execute("COMMIT")}, {.key = "k"}).results, "ok");
+  const auto send_again = [&](const Requests& requests, const std::string& key) {
+    Connection retrying = before;
+    return pipeline(retrying, requests, {.key = key}).results;
+  };
+  EXPECT_EQ(send_again({execute("COMMIT")}, ""), "400 BATON_REUSED");
+  EXPECT_EQ(send_again({execute("COMMIT")}, "other"), "400 STREAM_EXPIRED");
+  EXPECT_EQ(send_again({execute(kSmall), execute("COMMIT")}, "k"), "400 STREAM_EXPIRED");
+  EXPECT_EQ(send_again({execute("COMMIT")}, "k"), "ok");
+}
+
+TEST_F(EmptyCommit, the_retry_finds_no_key_once_the_node_has_died) {
+  begin_cluster();
+  Connection connection = worker(a_);
+  begin_with(connection);
+  Connection retrying = connection;
+  retrying.machine = b_;
+  const Extras extras = new_key();
+  ASSERT_EQ(pipeline(connection, {execute("COMMIT")}, extras).results, "ok");
+  world->crash(a_, {}, std::nullopt);
+  EXPECT_EQ(pipeline(retrying, {execute("COMMIT")}, extras).results, "400 STREAM_EXPIRED");
+}
+
+TEST_F(EmptyCommit, a_commit_of_ddl_that_has_not_run_is_not_taken_for_an_empty_one) {
+  begin_cluster();
+  Connection connection = worker(a_);
+  ASSERT_EQ(begin_with(connection, "CREATE TABLE later(x)"), "ok");
+  Connection retrying = connection;
+  retrying.machine = b_;
+  // The baton is spent, but not by the COMMIT.
+  ASSERT_EQ(sql(connection, "ROLLBACK"), "ok");
+  EXPECT_EQ(commit(retrying).results, "400 STREAM_EXPIRED");
+  EXPECT_EQ(query("SELECT count(*) FROM sqlite_schema WHERE name='later'"), "0");
+}
+
+TEST_F(EmptyCommit, a_commit_that_has_failed_is_not_remembered_as_a_success) {
+  begin_cluster();
+  Connection connection = worker(a_);
+  ASSERT_EQ(begin_with(connection, "CREATE TABLE later(x)"), "ok");
+  world->machine(leader_).as_step(
+      [&](node::Node& node) { EXPECT_TRUE(node.cancel_write(node.writes().at(0).id)); });
+  Connection retrying = connection;
+  const Extras extras = new_key();
+  ASSERT_TRUE(
+      pipeline(connection, {execute("COMMIT")}, extras).results.ends_with("TRANSACTION_ABORTED"));
+  EXPECT_EQ(pipeline(retrying, {execute("COMMIT")}, extras).results, "400 STREAM_EXPIRED");
+}
+
+TEST_F(EmptyCommit, a_retry_closes_a_stream_whose_next_baton_is_lost) {
+  begin_cluster();
+  Connection connection = worker(a_);
+  pipeline(connection, {R"({"type":"store_sql","sql_id":1,"sql":"SELECT 1"})"});
+  begin_with(connection);
+  Connection retrying = connection;
+  retrying.options += ", resume";
+  const Extras extras = new_key();
+  ASSERT_EQ(pipeline(connection, {execute("COMMIT")}, extras).results, "ok");
+  ASSERT_EQ(status_of(a_).open, 1U);
+  const Response again = pipeline(retrying, {execute("COMMIT")}, extras);
+  EXPECT_EQ(again.results, "ok");
+  EXPECT_EQ(again.baton, "");
+  EXPECT_EQ(status_of(a_).open, 0U);
 }
 
 TEST_F(EmptyCommit, a_key_that_is_taken_is_still_found) {
