@@ -83,7 +83,7 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 	mayRepeat := d.continues && s.recorded.isComplete && !s.mayHaveTemp && !r.isOneShot && r.statements[0].verb != verbRollback
 	for repeats := 0; ; repeats++ {
 		d.mayRepeat = mayRepeat && repeats < repeatsMax
-		// Without a stored key, a lost response means a repeat. That must be possible, and is not
+		// Without a stored key, a lost node means a repeat. That must be possible, and is not
 		// worth the risk for a transaction that has reported changes.
 		d.mayCommitEmpty = d.mayRepeat && r.statements[len(r.statements)-1].verb == verbCommit && !s.recorded.hasChangedRows
 		answer, err := s.deliver(ctx, &d)

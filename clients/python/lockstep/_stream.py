@@ -206,7 +206,7 @@ class Stream:
             elif call.first_key:
                 reply = self._commit_again(request, call)
             elif not only_reads:
-                # Without a stored key, a lost response means a repeat. That must be possible, and
+                # Without a stored key, a lost node means a repeat. That must be possible, and
                 # is not worth the risk for a transaction that has reported changes.
                 reply = call.commit(request, was_open, claim, may_be_empty=bool(
                     record and not record.has_changed_rows and sent[-1][0].kind is Kind.COMMIT))

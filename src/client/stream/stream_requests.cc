@@ -100,7 +100,7 @@ Reply Stream::send(const Batch& batch, const Sent& sent, Call& call) {
   call.node = server_.in_transaction || holds_objects() ? server_.owner : std::nullopt;
   if (call.has_first_commit()) return commit_again(sent, call);
   Pipeline request(server_.baton, sent);
-  // Without a stored key, a lost response means a repeat. That must be possible, and is not worth
+  // Without a stored key, a lost node means a repeat. That must be possible, and is not worth
   // the risk for a transaction that has reported changes.
   const Record* const record = transaction_.record();
   request.may_commit_empty =
