@@ -86,7 +86,8 @@ Result<VectorGuard::Ending> VectorGuard::end(Ending ending, bool has_savepoint) 
   if (connection_.in_transaction() && owns_transaction_) TRY(connection_.run(HostSql::rollback));
   if (connection_.in_transaction() && has_savepoint && !LOCKSTEP_BUG(refused_vector_kept))
     TRY(connection_.run(HostSql::rollback_statement));
-  restore_counters(last_insert_id_before_);
+  restore_counters(last_insert_id_before_,
+                   sqlite3_total_changes64(connection_.handle()) - changes_before_);
   return Ending{code, code == SQLITE_INTERRUPT ? "execute timeout" : checked.error().text};
 }
 
@@ -102,18 +103,20 @@ Result<VectorGuard::Ending> VectorGuard::end_own_transaction(Ending ending) {
                              !(LOCKSTEP_BUG(vector_check_drops_kept_rows) &&
                                sqlite3_total_changes64(db) == changes_before_);
   if (ending.error.empty() || may_keep_rows) {
+    const std::int64_t own_changes = sqlite3_changes64(db);
     TRY_ASSIGN(std::optional<std::string> error, connection_.try_run(HostSql::commit));
     if (!error) return ending;
     ending = {sqlite3_extended_errcode(db), std::move(*error)};
-    restore_counters(counters_of(db).last_insert_id);
+    // If a statement fails at its own commit, total_changes() keeps the rows of its triggers.
+    restore_counters(counters_of(db).last_insert_id, own_changes);
   }
   if (connection_.in_transaction()) TRY(connection_.run(HostSql::rollback));
   return ending;
 }
 
 // SQLite has counted the rows of a statement that is undone only afterwards.
-void VectorGuard::restore_counters(std::int64_t last_insert_id) {
-  connection_.discount_changes(sqlite3_total_changes64(connection_.handle()) - changes_before_);
+void VectorGuard::restore_counters(std::int64_t last_insert_id, std::int64_t undone_rows) {
+  connection_.discount_changes(undone_rows);
   set_counters(connection_.handle(), {.last_insert_id = last_insert_id, .rows_affected = 0});
 }
 

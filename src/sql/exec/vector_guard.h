@@ -45,7 +45,7 @@ class VectorGuard {
                      sqlite3_int64 old_rowid, sqlite3_int64 new_rowid);
   vectors::Searched<void> check_rows();
   Result<Ending> end_own_transaction(Ending ending);
-  void restore_counters(std::int64_t last_insert_id);
+  void restore_counters(std::int64_t last_insert_id, std::int64_t undone_rows);
 
   Connection& connection_;
   std::optional<vectors::WriteCheck> check_;  // nullopt: the schema has not been read.

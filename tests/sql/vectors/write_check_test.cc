@@ -177,7 +177,9 @@ TEST_F(VectorCheck, other_errors_have_the_same_effect_as_without_the_setting) {
       // SQLite keeps the first row, and counts it nowhere.
       "CREATE TABLE audit(n UNIQUE)",
       ("CREATE TRIGGER u BEFORE INSERT ON docs WHEN new.id = 8 BEGIN "
-       "INSERT OR FAIL INTO audit VALUES(8), (8); END")};
+       "INSERT OR FAIL INTO audit VALUES(8), (8); END"),
+      ("CREATE TRIGGER w AFTER INSERT ON child WHEN new.doc = 78 BEGIN "
+       "INSERT INTO audit VALUES(78); END")};
   Rig off;
   Rig on;
   off.run(schema);
@@ -187,7 +189,8 @@ TEST_F(VectorCheck, other_errors_have_the_same_effect_as_without_the_setting) {
         "INSERT OR FAIL INTO docs(id) VALUES(3), (1), (4)", "INSERT INTO docs(id) VALUES(9)",
         "INSERT OR ROLLBACK INTO docs(id) VALUES(5), (1)", "INSERT INTO docs(id) VALUES(6), ('x')",
         "INSERT INTO child VALUES(1), (77)", "INSERT INTO child VALUES(77) RETURNING doc",
-        "INSERT INTO docs(id) VALUES(8)", "UPDATE typed SET n = text", "DELETE FROM docs"}) {
+        "INSERT INTO child VALUES(1), (78)", "INSERT INTO docs(id) VALUES(8)",
+        "UPDATE typed SET n = text", "DELETE FROM docs"}) {
     const std::vector<Text> texts = {sql, "SELECT last_insert_rowid(), changes(), total_changes()"};
     const Options options{.kind = wire::CommandKind::request, .foreign_keys = true};
     EXPECT_EQ(on.batch({checked(texts, options)}).at(0), off.run(texts, options)) << sql;
