@@ -86,6 +86,10 @@ bool is_load_error(std::string_view error) {
   return error.starts_with("read interrupted") || error.starts_with("server busy");
 }
 
+bool is_late_memory_refusal(std::string_view code, std::string_view message) {
+  return code == "SQLITE_ERROR" && message.starts_with("server busy");
+}
+
 const HranaErrorRow* find_hrana_error(std::string_view code) {
   const auto* const row = std::ranges::find(kHranaErrors, code, &HranaErrorRow::code);
   return row == kHranaErrors.end() ? nullptr : row;

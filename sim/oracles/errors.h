@@ -28,6 +28,9 @@ std::optional<ErrorEffect> effect_of_status(unsigned status, std::string_view bo
 ErrorEffect effect_of_request_error(std::string_view error);
 // Whether the error of one statement means that a read gave way to other work.
 bool is_load_error(std::string_view error);
+// Whether a stream's read ran out of the memory budget after it had sent rows. That is transient,
+// but has the code of an error in the SQL.
+bool is_late_memory_refusal(std::string_view code, std::string_view message);
 
 struct HranaErrorRow {
   enum class Kind : std::uint8_t {

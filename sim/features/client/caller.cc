@@ -8,6 +8,7 @@
 #include "sim/features/client/conversions.h"
 #include "sim/features/client/simulated_platform.h"
 #include "sim/machine/util/draws.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
 
 namespace lockstep::sim::real_client {
@@ -134,6 +135,10 @@ void Caller::classify(const client::Outcome& outcome, Told& told) {
   if (outcome.kind != OutcomeKind::error) return;
   told.is_refused = outcome.message.starts_with("the statement did not run");
   if (told.is_refused) return;
+  // Only a run with memory pressure has a budget that a read can exhaust.
+  if (world_.swarm().scarcity && is_late_memory_refusal(outcome.code.text(), outcome.message) &&
+      excluded("reads that hit a resource limit"))
+    return;
   if (const HranaErrorRow* const row = find_hrana_error(outcome.code.text())) {
     if (row->effect != ErrorEffect::none) told.claim = Claim::unknown;
     if (outcome.code.text() == "ALREADY_COMMITTED") told.claim = Claim::committed;

@@ -23,6 +23,9 @@ using Kind = hrana::Operation::Kind;
 
 // Whether plain SQLite can have this outcome too.
 bool is_from_sqlite(const Outcome& outcome) {
+  if (is_late_memory_refusal(outcome.code, outcome.message) &&
+      excluded("reads that hit a resource limit"))
+    return false;
   return outcome.is_ok() || (outcome.has_failed() && find_hrana_error(outcome.code) == nullptr);
 }
 
