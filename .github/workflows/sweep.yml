@@ -36,7 +36,7 @@ jobs:
       - name: Run the seeds
         run: |
           first=$((10 ** 10 + GITHUB_RUN_NUMBER * SEEDS))
-          build/release/bin/lockstep-sim --seeds "$first..$((first + SEEDS - 1))" --shard "$SHARD" \
+          exec build/release/bin/lockstep-sim --seeds "$first..$((first + SEEDS - 1))" --shard "$SHARD" \
             --record record.json --failures failures
       - name: Keep the record, the failure reports and their plans
         if: always()

@@ -69,8 +69,9 @@ jobs:
           # A push repeats the same seeds, so that only its own changes can fail it.
           first=1 stop=--fail-fast
           if [ "$GITHUB_EVENT_NAME" = schedule ]; then first=$((GITHUB_RUN_NUMBER * SEEDS + 1)) stop=""; fi
+          # With exec, the sweep gets the signal at the time limit, and writes its results.
           # shellcheck disable=SC2086 # SIM_FLAGS can hold several flags.
-          lockstep-sim/run --seeds "$first..$((first + SEEDS - 1))" --shard "$SHARD" \
+          exec lockstep-sim/run --seeds "$first..$((first + SEEDS - 1))" --shard "$SHARD" \
             --junit junit.xml --failures failures $stop $SIM_FLAGS
       - name: Show the failure report in the summary
         if: failure()

@@ -151,6 +151,8 @@ class TestCommand {
       results_.not_run->add(SeedRange{.first = next, .last = sweep_.last_seed});
     if (const Status written = write_junit(); !written)
       fmt::print(stderr, "lockstep-sim: {}\n", written.error().text);
+    if (!options_.json && !results_.not_run->empty())
+      fmt::print("seeds not run: {}\n", results_.not_run->text());
     fmt::print("{}", options_.json ? json() : text());
   }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <source_location>
 #include <string>
 #include <utility>
 #include <vector>
@@ -100,7 +101,9 @@ class RepeatingClient : public std::enable_shared_from_this<RepeatingClient> {
     });
   }
 
-  void expect(bool holds, const std::string& otherwise, PlacedRule rule = kRule) {
+  void expect(bool holds, const std::string& otherwise,
+              std::source_location place = std::source_location::current()) {
+    const PlacedRule rule(kRule, place);
     world_.violations().judged(rule);
     if (!holds)
       world_.violations().report(world_.now(), rule,

@@ -8,6 +8,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <source_location>
 #include <utility>
 
 #include "base/check.h"
@@ -105,9 +106,10 @@ class ProgramOracle {
     return history_.commits[commit].term == run_at(commit).oldest_term;
   }
 
-  void report(std::size_t commit, const std::string& text, PlacedRule rule = kPromiseRule) {
+  void report(std::size_t commit, const std::string& text,
+              std::source_location place = std::source_location::current()) {
     violations_.report(
-        now_, rule,
+        now_, {kPromiseRule, place},
         fmt::format("program run {}, committed at index {}: {}", history_.commits[commit].run,
                     history_.commits[commit].index.value, text));
   }
