@@ -112,9 +112,10 @@ def start(store: Store, source: Source, jobs: int) -> None:
     """Starts the hunt, and returns once it is running. No other hunt may be running."""
     try:
         subprocess.run([source.simulator, "--version"], check=True, capture_output=True)
-    except (OSError, subprocess.CalledProcessError) as error:
-        raise HuntError(f"the frozen simulator does not run: {error}. Delete {source.simulator} if "
-                        "it exists, and run ci/hunt.") from None
+    except FileNotFoundError:
+        raise HuntError(f"{source.simulator} is missing. Build it again with ci/hunt.") from None
+    except (OSError, subprocess.CalledProcessError):
+        raise HuntError(f"{source.simulator} does not run. Delete it, and run ci/hunt.") from None
     source.records.mkdir(exist_ok=True)
     store.set_latest(source)
     sys.stdout.flush()

@@ -25,10 +25,13 @@ def committed_source(root: Path) -> str:
     return hashlib.sha256(trees.encode()).hexdigest()[:12]
 
 
+def uncommitted_changes(root: Path) -> list[str]:
+    return git(root, "status", "--porcelain", "--untracked-files=all", "--",
+               *SOURCE_PATHS).splitlines()
+
+
 def require_committed(root: Path) -> None:
-    changes = git(root, "status", "--porcelain", "--untracked-files=all", "--",
-                  *SOURCE_PATHS).splitlines()
-    if changes:
+    if changes := uncommitted_changes(root):
         shown = "".join(f"  {change}\n" for change in changes[:CHANGES_SHOWN])
         more = f"  and {len(changes) - CHANGES_SHOWN} more\n" if changes[CHANGES_SHOWN:] else ""
         raise HuntError(
@@ -41,6 +44,8 @@ def freeze(root: Path, store: Store, tuned: bool) -> Source:
     name = committed_source(root)
     source = store.source(name)
     if source.simulator.exists() and (source.build()[1] or not tuned):
+        if uncommitted_changes(root):
+            print("hunt: the frozen simulator does not test your uncommitted changes")
         return source
     require_committed(root)
     commit = git(root, "rev-parse", "--short=8", "HEAD").strip()

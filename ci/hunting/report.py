@@ -73,7 +73,7 @@ def source_lines(source: Source, tally: Tally) -> list[str]:
     line = f"{source.title()}: {counted(tally.seeds, 'seed')}, {tally.failed():,} failed"
     if tally.cpu_time_us > 0:
         cpu_time = tally.cpu_time_us / 1e6
-        line += f"; {cpu_time:,.0f} s of CPU time, {tally.seeds / cpu_time:.1f} seeds for each"
+        line += f"; {cpu_time:,.0f} CPU s, {tally.seeds / cpu_time:.1f} seeds per CPU second"
     lines = [line]
     for cause, seeds in sorted(tally.failures.items(), key=lambda each: (-len(each[1]), each[0])):
         lines += cause_lines(source, *cause, sorted(seeds))
@@ -86,7 +86,8 @@ def state_lines(store: Store, group: int | None) -> list[str]:
         return [f"No hunt has run in {store.folder}. Start one with ci/hunt."]
     if group is not None:
         return [f"A hunt is running on {latest.title()}, as process group {group}."]
-    lines = ["No hunt is running. Continue with ci/hunt resume."]
+    command = "ci/hunt resume" if latest.simulator.exists() else "ci/hunt"
+    lines = [f"No hunt is running. Continue with {command}."]
     log = store.log.read_text(errors="replace").splitlines() if store.log.exists() else []
     if log and log[-1].startswith("the hunt has ended"):
         lines += [f"  {line}" for line in log[-LOG_LINES_SHOWN:]]
