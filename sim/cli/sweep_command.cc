@@ -156,9 +156,12 @@ class SweepCommand {
   std::string save_plan(const SeedReport& report) {
     const auto plan = plan_of_failure(options_, report);
     if (plan) return save_failure_file(report.seed, "plan", *plan);
-    fmt::print(
-        stderr, "lockstep-sim: no plan was saved for seed {}: {}. Keep this build to repeat it\n",
-        report.seed, StopSignals::have_arrived() ? "the sweep was stopped" : plan.error().text);
+    const std::string why =
+        StopSignals::have_arrived()
+            ? fmt::format("the sweep was stopped. Save it with: {} --plan seed-{}.plan",
+                          check::printable(replay_command(options_, report.seed)), report.seed)
+            : plan.error().text + ". Keep this build to repeat the seed";
+    fmt::print(stderr, "lockstep-sim: no plan was saved for seed {}: {}\n", report.seed, why);
     return {};
   }
 
