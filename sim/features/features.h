@@ -12,6 +12,7 @@ Feature changes_feature();
 Feature claims_feature();
 Feature client_feature();
 Feature descriptions_feature();
+Feature fixed_time_feature();
 Feature keys_feature();
 Feature lifecycle_feature();
 Feature loads_feature();

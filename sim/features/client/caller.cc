@@ -70,6 +70,7 @@ Told Caller::describe(const hrana::Statement& statement) {
 
 client::CallOptions Caller::draw_options() {
   client::CallOptions options{.waiting = {.stop = kThreadStop}, .timeout = timeout_};
+  options.wants_fixed_time = wants_fixed_time_;
   if (program_ != Program::shell) return options;
   if (stream_->state() == client::Stream::State::idle) options.waiting.silence = silence_;
   options.read_bytes_max = rng_.chance(1, 10) ? 1'000 : 64U << 20U;

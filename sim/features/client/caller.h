@@ -50,6 +50,8 @@ class Caller {
   void reconnect();
   // Works like Stream::close(), and keeps the PRAGMAs.
   void reset();
+  // Whether the following calls have the option `fixed-time`.
+  void ask_for_fixed_time(bool asks) { wants_fixed_time_ = asks; }
 
   Told run(std::span<const hrana::Statement> statements);
   Told describe(const hrana::Statement& statement);
@@ -70,6 +72,7 @@ class Caller {
   Rng rng_;
   const unsigned interruptions_per_100_;
   const std::optional<Duration> silence_;  // The shell's option -t.
+  bool wants_fixed_time_ = false;
   std::optional<client::Stream> stream_;
   // While the watch has this many troubles, the stream has no reason to lose any state.
   std::optional<std::uint64_t> troubles_at_start_ = 0;

@@ -144,7 +144,7 @@ void ProgramRunner::send_transaction(generated::StatementList statements) {
                                              .keeps_alive = program_ == Program::shell};
   if (program_ == Program::shell && rng_.chance(2, 3)) {
     style.batch_max = one_of<std::size_t>(rng_, {3, 100});
-    style.begins_later = statements.front().begins();
+    style.begins_later = style.wants_fixed_time = statements.front().begins();
   }
   connection_.run_transaction(std::move(statements), style);
 }

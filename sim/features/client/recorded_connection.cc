@@ -186,6 +186,8 @@ void RecordedConnection::pause(bool keeps_alive) {
 void RecordedConnection::run_transaction(StatementList statements, const TransactionStyle& style) {
   Unit& unit = new_unit();
   unit.commits_alone = true;
+  unit.wants_fixed_time = style.wants_fixed_time;
+  caller_.ask_for_fixed_time(style.wants_fixed_time);
   total_at_start_ = caller_.stream().counters().total_changes;
   for (hrana::Statement& each : statements) prepare(each, unit);
   is_unused_ = false;
@@ -209,6 +211,7 @@ void RecordedConnection::run_transaction(StatementList statements, const Transac
     goes_on =
         run_in(unit, rest, std::min<std::size_t>(rest.size(), rng_.between(1, style.batch_max)));
   }
+  caller_.ask_for_fixed_time(false);
   caller_.stream().rollback();
   // The next unit could not start from the TEMP objects that this one may have changed.
   if (std::ranges::any_of(statements, changes_objects)) reconnect();

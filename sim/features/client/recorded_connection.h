@@ -20,6 +20,7 @@ class RecordedConnection {
   struct TransactionStyle {
     std::size_t batch_max = 1;  // Statements in one call.
     bool begins_later = false;
+    bool wants_fixed_time = false;
     bool describes = false;    // Some statements are prepared before they run.
     bool keeps_alive = false;  // In pauses.
   };

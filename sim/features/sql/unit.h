@@ -52,7 +52,8 @@ struct Unit {
   bool needs_previous = false;  // It may run only if that unit has succeeded.
   bool has_succeeded = false;   // A sequence reports no more than this.
   bool has_session_reads = false;
-  bool commits_alone = false;  // It is a transaction, or has the option own-commit.
+  bool commits_alone = false;     // It is a transaction, or has the option own-commit.
+  bool wants_fixed_time = false;  // It is a transaction with the option fixed-time.
 
   TimePoint sent = {};
   TimePoint acknowledged = {};

@@ -195,6 +195,18 @@ class UnitOracle {
                                        stamp, unit.sent, unit.acknowledged);
   }
 
+  // Plain SQLite has run each statement with the time of its stamp.
+  void judge_fixed_time(const Unit& unit, const ExecutedWrite& write) {
+    std::set<std::int64_t> times;
+    for (const StreamStatement& each : write.statements) {
+      const std::string_view sql = wire::first_sql_of(each.command);
+      if (sql.contains(unit.tag()) && !sql.starts_with("COMMIT") && !sql.starts_with("END"))
+        times.insert(wire::decode_command(each.command).value().stamp.unix_ms);
+    }
+    expect("time advanced in a transaction", unit, times.size() <= 1,
+           at_index(fmt::format("its statements have {} different times", times.size())));
+  }
+
   // A node that repeats a transaction on a newer state compares only the results of its statements.
   // A description, or the counts of changes after a step, may therefore be those of an earlier
   // state that the transaction can have seen. `newest` is the last of these states.
@@ -230,6 +242,7 @@ class UnitOracle {
     for (const StreamStatement& each : write.statements)
       if (each.command.contains("'now'") && each.command.contains(unit.tag()))
         judge_time(unit, wire::decode_command(each.command).value().stamp);
+    if (unit.wants_fixed_time) judge_fixed_time(unit, write);
     commit(unit, std::move(run.file));
   }
 

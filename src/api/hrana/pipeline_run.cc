@@ -89,6 +89,10 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
             .schema_version = names_schema_version()};
   }
 
+  [[nodiscard]] bool wants_fixed_time() const {
+    return options_.fixed_time && pipeline_.endpoint == Endpoint::pipeline;
+  }
+
   // Goes on until an operation has to wait, or all are done.
   void advance() {
     using enum Operation::Kind;
@@ -411,6 +415,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
     if (options_.claims && keeps_stream_)
       append_claim_members(head, streams_.ticket(stream_), stamps_);
     if (names_schema_version()) append_schema_version(head, streams_.schema_version(stream_));
+    if (wants_fixed_time() && keeps_stream_ && streams_.has_fixed_time(stream_))
+      head += R"("fixed_time":true,)";
     const bool is_long =
         body_.size() >= kOffloadBytes() || exchange_->request.body.size() >= kOffloadBytes();
     const bool needs_results = has_key_ && !has_stored_outcomes_;
@@ -538,6 +544,7 @@ void run_pipeline(ExchangePtr exchange, node::StreamId stream, Pipeline pipeline
   const auto run = std::make_shared<PipelineRun>(std::move(exchange), stream, std::move(pipeline),
                                                  std::move(baton), request);
   request.step_options = run->step_options();
+  request.wants_fixed_time = run->wants_fixed_time();
   streams.begin_request(stream, std::move(request));
   run->advance();
 }

@@ -25,6 +25,7 @@ ClientOptions client_options_of(const Request& request) {
       options.stored_values |= word == "stored-values";
       options.claims |= word == "claims";
       options.empty_commit |= word == "empty-commit";
+      options.fixed_time |= word == "fixed-time";
       options.own_commit |= word == "own-commit";
     }
   }

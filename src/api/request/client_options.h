@@ -23,6 +23,7 @@ struct ClientOptions {
   bool stored_values = false;  // Values under /db/, without conversion by their declared type.
   bool claims = false;         // Tickets and stamps, with which a transaction can be claimed.
   bool empty_commit = false;   // Not a fact: a COMMIT that changes nothing need not store its key.
+  bool fixed_time = false;     // A transaction has one time in all its statements.
   bool own_commit = false;     // Not a fact: the write shares its commit with no other request.
 };
 

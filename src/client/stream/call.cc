@@ -104,7 +104,9 @@ Reply Call::attempt(const Pipeline& request, const std::string& key, Mode mode) 
 Reply Call::post(const Pipeline& request, const std::string& key, Mode mode) {
   Request http = pipeline_request(request.body, cluster_id);
   if (!key.empty()) http.headers.emplace_back("Idempotency-Key", key);
-  if (request.may_commit_empty) http.headers.emplace_back(kOptionsHeader, "empty-commit");
+  std::string words = request.may_commit_empty ? "empty-commit" : "";
+  if (options_.wants_fixed_time) words += words.empty() ? "fixed-time" : ", fixed-time";
+  if (!words.empty()) http.headers.emplace_back(kOptionsHeader, std::move(words));
   ReplyReader reader(request.statement_count);
   std::uint64_t bytes = 0;
   const std::uint64_t bytes_max = mode == Mode::read ? options_.read_bytes_max : 0;

@@ -23,6 +23,8 @@ struct CallOptions {
   // These raise the limits of the request that begins a transaction after Stream::begin_later().
   std::size_t first_statements_max = 0;
   std::size_t first_bytes_max = 0;
+  // Asks for one time in all statements of a transaction. Each of its calls must have this.
+  bool wants_fixed_time = false;
 };
 
 class Call {

@@ -195,6 +195,7 @@ Result<Reply> ReplyReader::finish() {
     reply.baton = baton.text;
   read_claim_members(body, reply);
   reply.schema_version = integer_of(body.text_of("schema_version"));
+  reply.has_fixed_time = body.text_of("fixed_time") == "true";
   reply.results = std::move(results_);
   reply.has_run = true;
   return reply;

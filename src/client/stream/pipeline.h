@@ -75,6 +75,7 @@ struct Reply {
   bool is_unanswered = false;  // The connection has failed, or the node is silent.
   bool has_run = false;
   bool in_transaction = false;
+  bool has_fixed_time = false;  // See CallOptions::wants_fixed_time.
   // The stream's node is gone, or a response was lost. The server did not decide to abort.
   bool is_stream_lost = false;
   bool has_new_stream = false;  // The baton continues a lost stream, even if nothing failed.

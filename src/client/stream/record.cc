@@ -25,6 +25,8 @@ std::uint64_t digest_of(const Reply& reply, std::size_t skipped, std::int64_t ro
   hash.add(reply.code.text());
   hash.add(reply.message);
   hash.add(static_cast<std::uint64_t>(reply.in_transaction));
+  // The caller may have decided to commit because the time was fixed.
+  hash.add(static_cast<std::uint64_t>(reply.has_fixed_time));
   // Where the old stream repeats a rowid from before the transaction, a new one has none or 0.
   const auto add_rowid = [&](std::int64_t reported) {
     if (reported != 0) rowid = reported;

@@ -74,6 +74,10 @@ class Stream {
   [[nodiscard]] bool has_objects() const { return objects_ != Objects::none; }
   // The node that ran the last statement knows the option c-api, so the counters are exact.
   [[nodiscard]] bool has_c_api() const { return server_.has_c_api; }
+  // The server has confirmed CallOptions::wants_fixed_time for all of the open transaction so far.
+  [[nodiscard]] bool has_fixed_time() const {
+    return server_.in_transaction && server_.has_fixed_time;
+  }
 
  private:
   using Sent = std::vector<const Statement*>;
@@ -92,6 +96,7 @@ class Stream {
     Pragmas unsent_pragmas;
     CounterState counters;
     bool has_c_api = false;
+    bool has_fixed_time = false;
     bool in_transaction = false;  // The server may have a transaction for `baton`.
   };
   // The connection's TEMP objects and attached databases.

@@ -166,6 +166,7 @@ void Stream::note_stream(const Sent& sent, const Reply& reply, const Call& call)
   server_.baton = reply.baton;
   server_.in_transaction = reply.in_transaction;
   server_.has_c_api = reply.counters.has_value();
+  server_.has_fixed_time = reply.has_fixed_time;
   server_.owner = call.node;
   server_.cluster_id = call.cluster_id;
   const auto may_lock = [](const Statement* each) {

@@ -57,6 +57,8 @@ struct Step {
   std::optional<std::uint32_t> ends_request = {};
   // Only the first step of a transaction has one. It travels in a header (step_link.cc).
   std::optional<Ticket> claim = {};
+  // The transaction's statements on the writer get one time. This travels in a header too.
+  bool wants_fixed_time = false;
 
   [[nodiscard]] bool is_handover() const { return kind == Kind::handover; }
   [[nodiscard]] bool is_lookup() const { return kind == Kind::lookup; }
@@ -103,6 +105,7 @@ struct StepReply {
   std::optional<Ticket> ticket = {};
   // This is for StepOptions::schema_version, and travels in a header too.
   std::optional<sql::SchemaVersion> schema_version = {};
+  bool has_fixed_time = false;  // It confirms Step::wants_fixed_time, also in a header.
 
   // These two are for every status, and are not encoded (step_position.h).
   bool is_confirmed = false;  // An entry that follows all that the step has seen is committed.

@@ -25,6 +25,7 @@ constexpr char kOriginsHeader[] = "origins";
 constexpr char kTicketsHeader[] = "tickets";
 constexpr char kEmptyCommitHeader[] = "empty-commit";
 constexpr char kSchemaVersionHeader[] = "schema-version";  // That of a step is the option.
+constexpr char kFixedTimeHeader[] = "fixed-time";          // That of a reply is the confirmation.
 constexpr char kStepReasonHeader[] = "reason";
 constexpr char kTicketHeader[] = "ticket";  // That of a step is its claim.
 constexpr char kStampsHeader[] = "stamps";  // It has a 1 for each statement that used its stamp.
@@ -59,6 +60,11 @@ std::optional<Ticket> ticket_in(const StepHeaders& headers) {
   return std::nullopt;
 }
 
+bool names_fixed_time(const StepHeaders& headers) {
+  return std::ranges::any_of(headers,
+                             [](const auto& each) { return each.first == kFixedTimeHeader; });
+}
+
 std::optional<sql::SchemaVersion> decode_schema_version(std::string_view text) {
   sql::SchemaVersion version = 0;
   const auto [end, error] = std::from_chars(text.begin(), text.end(), version);
@@ -71,6 +77,7 @@ StepHeaders headers_of(const StepReply& reply) {
   if (reply.status != StepReply::Status::done)
     headers.emplace_back(kStepReasonHeader, name_of(reply.error.reason));
   if (reply.ticket) headers.emplace_back(kTicketHeader, encode_ticket(*reply.ticket));
+  if (reply.has_fixed_time) headers.emplace_back(kFixedTimeHeader, "");
   if (reply.schema_version)
     headers.emplace_back(kSchemaVersionHeader, std::to_string(*reply.schema_version));
   if (reply.shows_stamps && std::ranges::any_of(reply.details, &StepReply::Details::uses_stamp)) {
@@ -93,6 +100,7 @@ void read_headers(const StepHeaders& headers, StepReply& reply) {
   if (reply.status != StepReply::Status::done)
     reply.error.reason = reason ? *reason : reason_of_stream_text(reply.error.text);
   reply.ticket = ticket_in(headers);
+  reply.has_fixed_time = names_fixed_time(headers);
 }
 
 std::size_t bytes_of(const Step& step) {
@@ -129,14 +137,17 @@ void StepLink::send(Step step, Terms terms, StepFn done) {
         with_position(consensus_, std::move(done)));
   const bool is_long = bytes_of(step) >= kLongStepBytes();
   const std::optional<Ticket> claim = step.claim;
+  const bool wants_fixed_time = step.wants_fixed_time;
   convert(
       is_long, [step = std::move(step)] { return encode_step(step); },
-      [this, claim, terms = std::move(terms), done = std::move(done)](std::string body) mutable {
+      [this, claim, wants_fixed_time, terms = std::move(terms),
+       done = std::move(done)](std::string body) mutable {
         wire::Forward request;
         request.kind = wire::ForwardKind::step;
         request.headers = std::move(terms.credentials);
         put_options(terms.options, request);
         if (claim) request.headers.emplace_back(kTicketHeader, encode_ticket(*claim));
+        if (wants_fixed_time) request.headers.emplace_back(kFixedTimeHeader, "");
         request.body = std::move(body);
         forwarder_.attempt(std::move(request),
                            {.timeout = kStepSilenceMax(),
@@ -205,11 +216,13 @@ void StepLink::serve(wire::Forward request, bool may_write, std::shared_ptr<sql:
   const bool is_long = request.body.size() >= kLongStepBytes();
   convert(
       is_long, [body = std::move(request.body)] { return decode_step(body); },
-      [this, claim = ticket_in(request.headers), terms = std::move(terms),
+      [this, claim = ticket_in(request.headers),
+       wants_fixed_time = names_fixed_time(request.headers), terms = std::move(terms),
        respond = std::move(respond)](Result<Step> step) mutable {
         if (!step)
           return respond(without_outcome(StepReply::Status::failed, std::move(step).error().text));
         if (step->continues == 0) step->claim = claim;
+        step->wants_fixed_time = wants_fixed_time;
         server_.serve(std::move(*step), std::move(terms),
                       with_position(consensus_, std::move(respond)));
       });

@@ -154,8 +154,8 @@ void StepServer::adopt(Guest& guest, Step& step) {
   Transaction adopted{.record = *std::exchange(step.record, std::nullopt)};
   const bool is_known = step.continues != 0 && guest.transaction;
   adopted.is_exclusive = begins_exclusive(adopted.record, step);
-  adopted.is_locking =
-      is_known ? guest.transaction->is_locking : adopted.is_exclusive || !is_concurrent();
+  adopted.is_locking = is_known ? guest.transaction->is_locking
+                                : adopted.is_exclusive || step.wants_fixed_time || !is_concurrent();
   adopted.keys_were_reserved =
       adopted.keeps_keys() &&
       (step.continues == 0 || (takeover_.is_active() && step.reserved_in >= previous_term_.value) ||
@@ -263,6 +263,7 @@ std::shared_ptr<sql::StreamWork> StepServer::work_for(Guest& guest) {
   work->stamp = running.stamps.empty() ? proposer_.next_stamp() : running.stamps.front();
   if (!std::exchange(guest.hold->has_entered, true)) prepare_repeat(guest, *work);
   use_claimed_stamps(guest, *work);
+  if (step.wants_fixed_time) use_fixed_time(guest, *work);
   // If it uses this leader's clock, its commit is more than a redone one.
   if (guest.hold->is_resumed &&
       (!transaction.times_valid_at || !std::ranges::all_of(step.commands, is_commit_command)))
@@ -401,6 +402,7 @@ void StepServer::finish(Guest& guest) {
 
 void StepServer::reply(Guest& guest, StepReply reply) {
   reply.has_lost_connection = guest.has_lost_connection;
+  reply.has_fixed_time = guest.running->step.wants_fixed_time;
   env_.turns.post(life_.guard([done = std::move(guest.running->done),
                                reply = std::move(reply)]() mutable { done(std::move(reply)); }));
   guest.running.reset();

@@ -123,6 +123,8 @@ class StepServer {
   // step_server_empty_commit.cc
   [[nodiscard]] bool may_commit_empty(const Guest& guest) const;
   void confirm_empty_commit(Guest& guest, raft::Position end);
+  // step_server_fixed_time.cc
+  static void use_fixed_time(Guest& guest, sql::StreamWork& work);
   // step_server_progress.cc
   // The reply to a step that has met its key or its fence.
   [[nodiscard]] StepReply key_reply(sql::StreamProgress& progress) const;

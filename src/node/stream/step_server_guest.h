@@ -33,13 +33,14 @@ struct StepServer::Transaction {
   std::optional<TimePoint> since = {};     // When it first had the writer.
   Cause cause = Cause::first_write;
   bool is_exclusive = false;  // It began with BEGIN EXCLUSIVE.
-  // It is exclusive, or concurrent mode was off when this leader first saw it. It must then do
-  // exactly what plain SQLite would do at its place in the log.
+  // It is exclusive or has a fixed time, or concurrent mode was off when this leader first saw it.
+  // It must then do exactly what plain SQLite would do at its place in the log.
   bool is_locking = false;
   // No write up to this index has a later time than its record. Absent: one may have.
   std::optional<LogIndex> times_valid_at = {};
   bool reads_clock = false;
-  std::optional<Claim> claim = {};  // With which it began.
+  std::optional<WallTime> fixed_time = {};  // See use_fixed_time().
+  std::optional<Claim> claim = {};          // With which it began.
 
   [[nodiscard]] bool can_repeat() const { return repeatable != sql::Repeatable::never; }
   [[nodiscard]] bool keeps_keys() const {

@@ -100,6 +100,7 @@ struct StreamRequest {
   StepOptions step_options = {};
   // The request opens its stream, and begins to repeat the transaction of this ticket.
   std::optional<Ticket> claim = {};
+  bool wants_fixed_time = false;  // For each transaction that the request starts with BEGIN.
 };
 
 enum class ClaimResult : std::uint8_t { accepted, stale, owner_alive, not_open };

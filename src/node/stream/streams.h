@@ -125,6 +125,9 @@ class Streams {
   // writer names it only with StepOptions::schema_version. See sql::StreamProgress for when there
   // is none. Precondition: the stream has a request.
   [[nodiscard]] std::optional<sql::SchemaVersion> schema_version(StreamId id) const;
+  // Whether a transaction is open whose statements have all had one time, as
+  // StreamRequest::wants_fixed_time asks. A leader of release 0.7.0 or earlier gives it none.
+  [[nodiscard]] bool has_fixed_time(StreamId id) const;
   // It does not open the snapshot of a transaction.
   void describe(StreamId id, std::string command, StatementFn done);
   // `response` is stored with the key if the request has one and has committed something.

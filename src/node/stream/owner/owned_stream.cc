@@ -75,6 +75,12 @@ void OwnedStream::dispatch() {
   if (transaction_.mode() == ClientTransaction::Mode::reported && !request_->has_replied &&
       executes && sql::begins_with_word(text, "begin"))
     transaction_.start_over();
+  if (transaction_.is_autocommit()) {
+    // After an earlier commit of a request with a key, the leader sees no new transaction.
+    const bool is_fixed = request_->given.wants_fixed_time && executes && !has_written() &&
+                          sql::begins_with_word(text, "begin");
+    fixed_time_ = is_fixed ? std::optional(FixedTime{}) : std::nullopt;
+  }
   // A stream with a connection of its own runs its whole transaction on the writer.
   if (executes && !state_.has_connection) {
     if (auto done = transaction_.execute_savepoint(text)) return reply(std::move(*done));
@@ -351,6 +357,7 @@ void OwnedStream::start_read() {
        .demand = read_demand_,
        .parts = statement_->parts,
        .session = request_->given.read_session.get(),
+       .time = fixed_time_ ? fixed_time_->of_snapshot : std::nullopt,
        .done = [this](Result<StreamReader::Outcome> outcome) { on_read(std::move(outcome)); }});
 }
 
@@ -369,6 +376,8 @@ void OwnedStream::on_read(Result<StreamReader::Outcome> outcome) {
                                             : write();
     return services_.table.end_event(*this);
   }
+  if (fixed_time_ && executes && !LOCKSTEP_BUG(fixed_time_skips_snapshot))
+    fixed_time_->of_snapshot = outcome->stamp.now;
   if (snapshot_ && executes &&
       must_record_read(wire::first_sql_of(statement_->command), *read.outcome)) {
     if (!record_) record_.emplace(services_.record_memory, snapshot_->floor);

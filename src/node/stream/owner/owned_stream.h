@@ -50,6 +50,9 @@ class OwnedStream {
   [[nodiscard]] std::optional<sql::SchemaVersion> schema_version() const {
     return request_->schema_version;
   }
+  [[nodiscard]] bool has_fixed_time() const {
+    return transaction_.is_live() && fixed_time_ && fixed_time_->is_kept;
+  }
   void begin_request(StreamRequest request);
   // `kind` is `statements` or `describe`.
   void submit(Step::Kind kind, std::string command, StatementFn done, LookAheadFn look_ahead,
@@ -123,6 +126,11 @@ class OwnedStream {
     // How many statements the next step may run ahead. It shrinks when they are sent in vain.
     std::size_t ahead_max = 256;
   };
+  // Of a transaction that has asked for one time in all its statements.
+  struct FixedTime {
+    std::optional<WallTime> of_snapshot = {};
+    bool is_kept = true;  // So far.
+  };
   // A statement that has run before the caller asked for it.
   struct Ahead {
     Blob command;
@@ -172,6 +180,7 @@ class OwnedStream {
   sql::StreamState state_;
   ClientTransaction transaction_;
   bool is_relayed_ = false;  // Of the request that began the transaction.
+  std::optional<FixedTime> fixed_time_;
   std::optional<StreamError> closed_;
   std::optional<Request> request_;
   std::optional<Statement> statement_;

@@ -32,6 +32,7 @@ Step OwnedStream::make_step(Step::Kind kind) const {
             .kind = kind,
             .is_read_only = transaction_.is_read_only()};
   if (kind != Step::Kind::handover) step.key = request_->given.key;
+  step.wants_fixed_time = fixed_time_.has_value();
   if (record_) record_->describe_in(step, services_.now());
   // The leader has taken the writer from a transaction that was idle for this long.
   const Duration limit = services_.options.idle_timeout;
@@ -148,6 +149,10 @@ void OwnedStream::on_step(StepSender::Outcome outcome) {
 }
 
 void OwnedStream::apply_done(const Step& step, StepReply reply, Term term) {
+  // The results that the client has from a snapshot are those of an earlier time than the writer's.
+  const bool follows_reads =
+      step.continues == 0 && record_ && !LOCKSTEP_BUG(fixed_time_confirmed_after_reads);
+  if (fixed_time_ && (!reply.has_fixed_time || follows_reads)) fixed_time_->is_kept = false;
   if (reply.is_open) {
     if (!record_) record_.emplace(services_.record_memory, LogIndex{});
     record_->add_step(step, reply, term, transaction_.is_reading(), services_.now());

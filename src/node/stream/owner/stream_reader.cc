@@ -100,8 +100,10 @@ void StreamReader::read_at(const JobPtr& job, LogIndex index) {
 }
 
 void StreamReader::query(const JobPtr& job) {
-  const wire::Stamp stamp{
-      env_.clock.wall(), seeds_.next(), node_.consensus.stream_foreign_keys(), {}};
+  const wire::Stamp stamp{job->time.value_or(env_.clock.wall()),
+                          seeds_.next(),
+                          node_.consensus.stream_foreign_keys(),
+                          {}};
   wire::stamp_command(job->command, stamp);
   const auto read = std::make_shared<sql::StreamRead>(
       job->state, job->snapshot != nullptr ? job->snapshot->connection.get() : nullptr,

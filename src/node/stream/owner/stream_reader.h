@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "node/stream/owner/snapshot_pool.h"
@@ -29,6 +30,7 @@ class StreamReader {
     std::shared_ptr<sql::Demand> demand;       // If it ends, the job fails.
     std::shared_ptr<sql::ResultStream> parts;  // May be null.
     ReadSession* session;                      // May be null.
+    std::optional<WallTime> time;              // Without a value, it is the current one.
     // Is called once, unless the node stops. Only an error may come inside run().
     std::move_only_function<void(Result<Outcome>)> done;
   };

@@ -161,6 +161,10 @@ std::optional<sql::SchemaVersion> Streams::schema_version(StreamId id) const {
   return stream(id).schema_version();
 }
 
+bool Streams::has_fixed_time(StreamId id) const {
+  return stream(id).has_fixed_time();
+}
+
 std::shared_ptr<ReadSession> Streams::new_read_session(bool wants_session_reads,
                                                        std::optional<LogIndex> from_client) const {
   return std::make_shared<ReadSession>(wants_session_reads, from_client, parts_.gate.visible());
