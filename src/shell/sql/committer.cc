@@ -15,6 +15,8 @@ namespace lockstep::shell {
 namespace {
 
 using Role = FramedRequest::Role;
+using MovingTime = StreamTransaction::MovingTime;
+using Ran = Connection::Ran;
 
 // A node takes 128 MiB of statements in a request, and 64 MiB in one SQL text.
 constexpr std::size_t kRequestBytesMax = 128U << 20U;
@@ -51,7 +53,7 @@ bool is_failed_commit(const Error& error) {
 void Committer::run() {
   if (transaction_.only_reads()) return run_reads();
   if (!needs_stream() && try_request() == Attempt::done) return;
-  if (run_on_stream(true) == Attempt::done) return;
+  if (connection_.run(transaction_, {.moving_time = MovingTime::warn}) == Ran::done) return;
   is_last_attempt_ = true;
   if (connection_.has_own_foreign_keys()) {
     send_text();
@@ -60,14 +62,14 @@ void Committer::run() {
   }
 }
 
-// Each query on a stream has its own time, and those of a request share one.
+// The queries of a request share one time on the nodes of every release.
 void Committer::run_reads() {
   const std::span statements(transaction_.statements);
-  const bool shares_time = transaction_.uses_of_time() > 1 &&
-                           std::ranges::all_of(statements, is_query) &&
-                           counters_called(statements).none() && !needs_stream();
-  if (!shares_time && run_on_stream(true) == Attempt::done) return;
-  read_by_request(session_, transaction_);
+  const bool fits_request = std::ranges::all_of(statements, is_query) &&
+                            counters_called(statements).none() && !needs_stream();
+  const MovingTime moving_time = fits_request ? MovingTime::refuse : MovingTime::warn;
+  if (connection_.run(transaction_, {.moving_time = moving_time}) != Ran::done)
+    read_by_request(session_, transaction_);
 }
 
 bool Committer::is_small() const {
@@ -111,18 +113,6 @@ bool Committer::has_countable_changes() {
   return found && found->empty();
 }
 
-Committer::Attempt Committer::run_on_stream(bool warns) {
-  const std::uint64_t failures = session_.failures();
-  if (!connection_.run(transaction_, true)) return Attempt::gave_way;
-  if (warns && session_.failures() == failures && transaction_.uses_of_time() > 1)
-    session_.note(
-        "Warning: this transaction could not be sent as one request, so the current time may have "
-        "advanced between its statements. If they compare times, store one in a table and use "
-        "that" +
-        session_.place);
-  return Attempt::done;
-}
-
 Committer::Attempt Committer::try_request() {
   const std::size_t count = transaction_.statements.size();
   const bool fits_text =
@@ -130,19 +120,26 @@ Committer::Attempt Committer::try_request() {
   // PRAGMA foreign_keys does nothing inside the transaction that encloses a list of statements.
   if (connection_.has_own_foreign_keys()) return fits_text ? send_text() : Attempt::gave_way;
   if (count > kStoredWritesMax && fits_text && has_countable_changes()) return send_text();
-  if (!could_lose_rows()) return send_statements(nullptr);
+  return could_lose_rows() ? deliver_rows() : send_statements(nullptr);
+}
 
-  // A stream delivers the rows before it commits, so a lost response cannot lose them.
-  const bool may_use_stream = count == 1 || transaction_.uses_of_time() == 0;
+// A stream delivers the rows before it commits, so a lost response cannot lose them. A request is
+// still better for a long transaction with few rows, and is needed if the stream's time would move.
+Committer::Attempt Committer::deliver_rows() {
+  const bool tries_stream_first = transaction_.statements.size() == 1 || is_small();
   KeptResults trial;
-  if (count > 1 && !(may_use_stream && is_small())) {
-    bool is_passed = false;
+  bool is_passed = false;
+  if (!tries_stream_first) {
     if (const Attempt attempt = try_out(trial, is_passed); !is_passed) return attempt;
-    if (!may_use_stream || trial.row_bytes() <= kStoredRowBytesMax) return send_statements(&trial);
+    if (trial.row_bytes() <= kStoredRowBytesMax) return send_statements(&trial);
   }
-  if (run_on_stream(false) == Attempt::done) return Attempt::done;
-  is_last_attempt_ = true;
-  return send_statements(nullptr);
+  const Ran ran = connection_.run(transaction_, {.moving_time = MovingTime::refuse});
+  if (ran == Ran::done) return Attempt::done;
+  is_last_attempt_ = ran == Ran::met_limit;
+  if (ran == Ran::lacks_fixed_time && tries_stream_first) {
+    if (const Attempt attempt = try_out(trial, is_passed); !is_passed) return attempt;
+  }
+  return send_statements(is_passed ? &trial : nullptr);
 }
 
 // Runs the transaction with a last statement that fails, which rolls it back.

@@ -1,6 +1,6 @@
-// Commits a script's transaction. It goes as one request with an idempotency key, so that its time
-// is constant and it takes the writer only once it has arrived. It runs on the stream if it needs
-// the stream's state or exceeds a limit of requests (docs/reference/shell.md).
+// Commits a script's transaction. It goes as one request with an idempotency key, so that it takes
+// the writer only once it has arrived, and has one time on older nodes too. It runs on the stream
+// if it needs the stream's state or exceeds a limit of requests (docs/reference/shell.md).
 #pragma once
 
 #include <cstdint>
@@ -33,9 +33,9 @@ class Committer {
   [[nodiscard]] bool needs_stream() const;
   [[nodiscard]] bool could_lose_rows() const;
   bool has_countable_changes();
-  Attempt run_on_stream(bool warns);
   void run_reads();
   Attempt try_request();
+  Attempt deliver_rows();
   Attempt try_out(KeptResults& results, bool& is_passed);
   Attempt send_statements(KeptResults* trial);
   Attempt send_text();

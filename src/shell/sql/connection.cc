@@ -20,9 +20,6 @@ constexpr Duration kKeepObjectsAlive = seconds(60);
 // A stream delivers a result only when it is complete. A longer one is read again from /db/query,
 // and printed as it arrives.
 constexpr std::uint64_t kHeldResultBytesMax = 16U << 20U;
-// A transaction takes the writer with its first request, so that should hold all of it.
-constexpr std::size_t kFirstRequestStatementsMax = 100'000;
-constexpr std::size_t kFirstRequestBytesMax = 32U << 20U;
 
 bool depends_on_foreign_keys(const client::Statement& statement) {
   if (statement.is_setting()) return false;
@@ -199,9 +196,10 @@ bool Connection::run_now(const client::Statement& statement) {
   // can lose them.
   bool is_enclosed = !was_in_transaction && returns_stored_rows(statement);
   if (is_enclosed) {
-    std::vector<HeldResult> results;
-    outcome = run_whole(alone, true, results);
-    if (outcome && results.front().with_rows) result = std::move(*results.front().with_rows);
+    StreamTransaction enclosing(session_, *stream_, alone, {}, objects_name_time_);
+    outcome = enclosing.run(call_options());
+    if (outcome && enclosing.results().front().with_rows)
+      result = std::move(*enclosing.results().front().with_rows);
     // Only a statement by itself keeps the changes that OR FAIL asks for.
     is_enclosed = outcome.code != client::Code::sqlite_constraint;
   }
@@ -213,6 +211,7 @@ bool Connection::run_now(const client::Statement& statement) {
   }
   last_request_ = SteadyClock::now();
   follow_counters(before, alone.first(outcome ? 1 : 0));
+  note_objects(alone);
   const bool lasts = !session_.settings.rqlite && session_.streams == StreamSupport::full;
   if (outcome) {
     if (lasts && statement.is_setting() &&
@@ -239,90 +238,51 @@ bool Connection::run_now(const client::Statement& statement) {
   return true;
 }
 
-bool Connection::run(const ScriptTransaction& transaction, bool commits) {
+Connection::Ran Connection::run(const ScriptTransaction& transaction,
+                                StreamTransaction::Plan plan) {
   const std::span statements(transaction.statements);
-  if (const Status ready = set_up(statements); !ready) return report(ready.error());
+  if (const Status ready = set_up(statements); !ready) {
+    report(ready.error());
+    return Ran::done;
+  }
   const client::Counters before = stream_->counters();
-  std::vector<HeldResult> results;
-  Outcome outcome = run_whole(statements, commits, results);
-  follow_counters(before, statements.first(results.size()));
+  StreamTransaction sent(session_, *stream_, statements, plan, objects_name_time_);
+  Outcome outcome = sent.run(call_options());
+  last_request_ = SteadyClock::now();
+  note_objects(statements);
+  if (sent.lacks_fixed_time()) return Ran::lacks_fixed_time;
+  follow_counters(before, statements.first(sent.results().size()));
   // A request that sets PRAGMA foreign_keys has only the rows of the queries at its end.
   const bool would_drop_rows = !outcome && has_own_foreign_keys() &&
                                !transaction.prints_only_at_end() &&
                                (outcome.code == client::Code::response_too_large ||
                                 std::ranges::any_of(statements, has_returning));
-  if (!outcome && commits && !would_drop_rows && gives_way(outcome, statements)) return false;
+  if (!outcome && plan.commits && !would_drop_rows && gives_way(outcome, statements))
+    return Ran::met_limit;
   for (const client::Statement& each : stream_->pragmas())
     if (each.pragma != "foreign_keys") client::set_pragma(session_.pragmas, each);
   if (!outcome && outcome.kind != Outcome::Kind::error) {
     session_.report_error(explain(outcome));
-    return true;
+    return Ran::done;
   }
   Shown shown(session_, transaction);
   client::StatementResult count;
-  for (const HeldResult& each : results) {
+  for (const StreamTransaction::HeldResult& each : sent.results()) {
     count.changes = each.changes;
     shown.add(each.with_rows ? *each.with_rows : count);
   }
   if (!outcome) shown.add_error(explain(outcome));
-  if (commits || !outcome) shown.end_transaction();
-  return true;
+  if (plan.commits || !outcome) shown.end_transaction();
+  return Ran::done;
 }
 
-// Runs the statements as a transaction, again and again while that certainly has had no effect.
-Outcome Connection::run_whole(std::span<const client::Statement> statements, bool commits,
-                              std::vector<HeldResult>& results) {
-  const client::Pragmas pragmas = stream_->pragmas();
-  const bool had_objects = has_objects();
-  client::CallOptions options = call_options();
-  options.first_statements_max = kFirstRequestStatementsMax;
-  options.first_bytes_max = kFirstRequestBytesMax;
-  client::Backoff backoff(options.timeout);
-  Outcome outcome;
-  while (true) {
-    results.clear();
-    outcome = attempt(statements, commits, options, results);
-    // Smaller requests may fit the node's memory, and each has its own limit on results.
-    if (outcome.code == client::Code::request_too_large ||
-        (outcome.code == client::Code::response_too_large && results.size() > 1)) {
-      options.first_bytes_max = 0;
-      if (std::exchange(options.first_statements_max, 0) != 0) continue;
-    }
-    if (had_objects || outcome.kind != Outcome::Kind::no_effect) break;
-    // The next attempt must not see the PRAGMAs and counters that this one has left.
-    stream_->close(pragmas);
-    outcome.has_lost_objects = false;
-    const bool is_final = outcome.reason == "operator" || outcome.reason == "limit" ||
-                          outcome.code == client::Code::unavailable;
-    if (is_final || !backoff.wait(session_.stop)) break;
-  }
-  last_request_ = SteadyClock::now();
-  // The rollback has dropped the objects that the transaction created.
-  if (!outcome && !had_objects && has_objects()) stream_->close(stream_->pragmas());
-  return outcome;
-}
-
-Outcome Connection::attempt(std::span<const client::Statement> statements, bool commits,
-                            const client::CallOptions& options, std::vector<HeldResult>& results) {
-  const bool writes = std::ranges::any_of(
-      statements, [](const auto& each) { return each.kind == client::Statement::Kind::write; });
-  // An exclusive transaction meets no conflict, and generates keys as SQLite does in every mode.
-  const bool locks = writes && !session_.is_query_only();
-  stream_->begin_later(client::Statement(locks ? "BEGIN EXCLUSIVE" : "BEGIN"));
-  const auto keep = [&](client::StatementResult&& each) {
-    HeldResult& held = results.emplace_back(each.changes, nullptr);
-    if (!each.columns.empty())
-      held.with_rows = std::make_unique<client::StatementResult>(std::move(each));
+// Only this stream can have defined its objects, so no query has to ask for their text.
+void Connection::note_objects(std::span<const client::Statement> run) {
+  const auto defines_time = [](const client::Statement& each) {
+    return !each.changes_rows && !is_read(each) && names_current_time(each.sql);
   };
-  // Only the last query of a request can have a result of any size.
-  const std::size_t step = writes ? statements.size() : 1;
-  Outcome outcome;
-  for (std::size_t i = 0; outcome && i < statements.size(); i += step)
-    outcome = stream_->run(statements.subspan(i, step), keep, options);
-  if (outcome)
-    outcome = stream_->run(client::Statement(commits ? "COMMIT" : "ROLLBACK"), {}, options);
-  stream_->rollback();
-  return outcome;
+  objects_name_time_ =
+      has_objects() && (objects_name_time_ || std::ranges::any_of(run, defines_time));
 }
 
 // A stream has limits that a request lacks: the size of a result, the time of a transaction, and

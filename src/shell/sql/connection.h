@@ -5,16 +5,15 @@
 
 #include <chrono>
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <span>
 #include <string>
-#include <vector>
 
 #include "client/stream/stream.h"
 #include "shell/session/session.h"
 #include "shell/sql/counters.h"
 #include "shell/sql/script_transaction.h"
+#include "shell/sql/stream_transaction.h"
 #include "shell/sql/temp_names.h"
 
 namespace lockstep::shell {
@@ -23,10 +22,13 @@ class Connection {
  public:
   explicit Connection(Session& session) : session_(session) {}
 
-  // These return false if nothing has happened, and rqlite's endpoints should run the SQL instead.
+  // Unless a transaction is `done`, nothing has happened, and rqlite's endpoints should run it.
+  enum class Ran : std::uint8_t { done, met_limit, lacks_fixed_time };
+
+  // Returns false if nothing has happened, and rqlite's endpoints should run the SQL instead.
   bool run(const client::Statement& statement);
   // Precondition: prepare() has returned true for its statements.
-  bool run(const ScriptTransaction& transaction, bool commits);
+  Ran run(const ScriptTransaction& transaction, StreamTransaction::Plan plan);
   // Returns whether the nodes can run the statements of a transaction on a stream.
   Result<bool> prepare(std::span<const client::Statement> statements);
   // Begins a transaction whose statements run at once.
@@ -62,12 +64,6 @@ class Connection {
   void note_failed_request(const Error& error);
 
  private:
-  // A transaction's results are held until its outcome is known. Most have only a count.
-  struct HeldResult {
-    std::int64_t changes = 0;
-    std::unique_ptr<client::StatementResult> with_rows;
-  };
-
   Result<StreamSupport> open();
   Result<StreamSupport> probe();
   Result<bool> cluster_foreign_keys();
@@ -78,10 +74,7 @@ class Connection {
   void renew_stream();
   [[nodiscard]] client::CallOptions call_options() const;
   bool run_now(const client::Statement& statement);
-  client::Outcome run_whole(std::span<const client::Statement> statements, bool commits,
-                            std::vector<HeldResult>& results);
-  client::Outcome attempt(std::span<const client::Statement> statements, bool commits,
-                          const client::CallOptions& options, std::vector<HeldResult>& results);
+  void note_objects(std::span<const client::Statement> run);
   bool gives_way(client::Outcome& outcome, std::span<const client::Statement> statements);
   std::string explain(const client::Outcome& outcome);
   bool report(const Error& error);
@@ -91,6 +84,7 @@ class Connection {
   std::optional<client::Stream> stream_;
   std::chrono::steady_clock::time_point last_request_;
   bool was_unavailable_ = false;
+  bool objects_name_time_ = false;  // A TEMP object or an attached database may read the time.
   std::optional<bool> cluster_foreign_keys_;  // The setting, as it was at the first write.
   // Those of the session. The stream's differ after a write beside it, until they are needed.
   client::Counters counters_;

@@ -290,7 +290,7 @@ void Runner::roll_back(const ScriptTransaction& transaction) {
   if (!leaves_a_trace || transaction.is_spoilt) return;
   const Result<bool> has_stream = prepare(transaction);
   if (!has_stream) return session_.report_failure(has_stream.error());
-  if (*has_stream) connection_.run(transaction, false);
+  if (*has_stream) connection_.run(transaction, {.commits = false});
 }
 
 void Runner::finish() {

@@ -28,6 +28,10 @@ bool prints_rows(const client::Statement& statement) {
          std::ranges::count(tokens, "=") + std::ranges::count(tokens, "(") == 0;
 }
 
+bool names_time(std::span<const client::Statement> statements) {
+  return std::ranges::any_of(statements, names_current_time, &client::Statement::sql);
+}
+
 bool ScriptTransaction::add(client::Statement statement, std::uint64_t line, std::string place) {
   const bool prints = prints_rows(statement);
   if (prints) printing.push_back(statements.size());
@@ -42,13 +46,6 @@ bool ScriptTransaction::prints_only_at_end() const {
   std::span rest = std::span(statements).subspan(printing.front());
   if (rest.back().kind == client::Statement::Kind::release) rest = rest.first(rest.size() - 1);
   return std::ranges::all_of(rest, is_read);
-}
-
-std::size_t ScriptTransaction::uses_of_time() const {
-  return static_cast<std::size_t>(std::ranges::count_if(statements, [](const auto& each) {
-    return (each.changes_rows || is_read(each) || has_keyword(each.sql, "select")) &&
-           names_current_time(each.sql);
-  }));
 }
 
 }  // namespace lockstep::shell

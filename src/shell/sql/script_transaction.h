@@ -23,6 +23,8 @@ bool has_returning(const client::Statement& statement);
 // Whether a RETURNING can give many more rows than the statement's text has.
 bool returns_stored_rows(const client::Statement& statement);
 bool prints_rows(const client::Statement& statement);
+// Whether the text of a statement asks for the current time, or defines something that does.
+bool names_time(std::span<const client::Statement> statements);
 
 struct ScriptTransaction {
   // Returns whether the statement prints rows.
@@ -31,8 +33,6 @@ struct ScriptTransaction {
   [[nodiscard]] bool only_reads() const { return std::ranges::all_of(statements, is_read); }
   // Whether the statements that print rows are reads, and nothing is written after them.
   [[nodiscard]] bool prints_only_at_end() const;
-  // The number of statements that ask for the current time.
-  [[nodiscard]] std::size_t uses_of_time() const;
 
   std::vector<client::Statement> statements;  // Without BEGIN and COMMIT.
   std::vector<std::uint64_t> lines;           // Where each statement begins in its source.

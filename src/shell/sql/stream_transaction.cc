@@ -1,0 +1,118 @@
+#include "shell/sql/stream_transaction.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "shell/sql/script_transaction.h"
+#include "shell/util/statement_text.h"
+
+namespace lockstep::shell {
+namespace {
+
+// A transaction takes the writer with its first request, so that should hold all of it.
+constexpr std::size_t kFirstRequestStatementsMax = 100'000;
+constexpr std::size_t kFirstRequestBytesMax = 32U << 20U;
+
+}  // namespace
+
+StreamTransaction::StreamTransaction(Session& session, client::Stream& stream,
+                                     std::span<const client::Statement> statements, Plan plan,
+                                     bool objects_name_time)
+    : session_(session),
+      stream_(stream),
+      statements_(statements),
+      plan_(plan),
+      objects_name_time_(objects_name_time) {}
+
+client::Outcome StreamTransaction::run(client::CallOptions options) {
+  using client::Code;
+  const client::Pragmas pragmas = stream_.pragmas();
+  const bool had_objects = stream_.has_objects();
+  options.wants_fixed_time = true;
+  options.first_statements_max = kFirstRequestStatementsMax;
+  options.first_bytes_max = kFirstRequestBytesMax;
+  client::Backoff backoff(options.timeout);
+  client::Outcome outcome;
+  while (true) {
+    outcome = attempt(options);
+    // Smaller requests may fit the node's memory, and each has its own limit on results.
+    if (outcome.code == Code::request_too_large ||
+        (outcome.code == Code::response_too_large && results_.size() > 1)) {
+      options.first_bytes_max = 0;
+      if (std::exchange(options.first_statements_max, 0) != 0) continue;
+    }
+    if (had_objects || outcome.kind != client::Outcome::Kind::no_effect) break;
+    // The next attempt must not see the PRAGMAs and counters that this one has left.
+    stream_.close(pragmas);
+    outcome.has_lost_objects = false;
+    const bool is_final = outcome.reason == "operator" || outcome.reason == "limit" ||
+                          outcome.code == Code::unavailable;
+    if (is_final || !backoff.wait(session_.stop)) break;
+  }
+  // The rollback has dropped the objects that the transaction created.
+  if (!outcome && !had_objects && stream_.has_objects()) stream_.close(stream_.pragmas());
+  return outcome;
+}
+
+client::Outcome StreamTransaction::attempt(const client::CallOptions& options) {
+  results_.clear();
+  const bool writes = std::ranges::any_of(
+      statements_, [](const auto& each) { return each.kind == client::Statement::Kind::write; });
+  // An exclusive transaction meets no conflict, and generates keys as SQLite does in every mode.
+  const bool locks = writes && !session_.is_query_only();
+  stream_.begin_later(client::Statement(locks ? "BEGIN EXCLUSIVE" : "BEGIN"));
+  const auto keep = [&](client::StatementResult&& each) {
+    HeldResult& held = results_.emplace_back(each.changes, nullptr);
+    if (!each.columns.empty())
+      held.with_rows = std::make_unique<client::StatementResult>(std::move(each));
+  };
+  // Only the last query of a request can have a result of any size.
+  const std::size_t step = writes ? statements_.size() : 1;
+  client::Outcome outcome;
+  for (std::size_t i = 0; outcome && i < statements_.size(); i += step) {
+    outcome = stream_.run(statements_.subspan(i, step), keep, options);
+    // A moving time can also be the cause of an error, such as that of a CHECK constraint.
+    if (!outcome && (!outcome.is_from_sqlite || plan_.moving_time != MovingTime::refuse)) break;
+    if (client::Outcome checked = check_time(); !checked) outcome = std::move(checked);
+  }
+  if (outcome)
+    outcome = stream_.run(client::Statement(plan_.commits ? "COMMIT" : "ROLLBACK"), {}, options);
+  stream_.rollback();
+  return outcome;
+}
+
+// Fails if the transaction must not go on with the time that it has.
+client::Outcome StreamTransaction::check_time() {
+  if (plan_.moving_time == MovingTime::accept || stream_.has_fixed_time() || !may_read_time())
+    return {};
+  const std::string problem =
+      "the cluster does not give this transaction one time, as nodes before release 0.8.0 cannot";
+  if (plan_.moving_time == MovingTime::refuse) {
+    lacks_fixed_time_ = true;
+    return {client::Outcome::Kind::error, client::Code::leader_too_old, problem};
+  }
+  if (!std::exchange(has_warned_, true))
+    session_.note("Warning: " + problem +
+                  ", so the current time may have advanced between its statements. If they compare "
+                  "times, store one in a table and use that" +
+                  session_.place);
+  return {};
+}
+
+// The committed schema also has what the transaction drops, and its text has what it creates.
+bool StreamTransaction::may_read_time() {
+  if (statements_.size() == 1) return false;
+  if (may_read_time_) return *may_read_time_;
+  if (objects_name_time_ || names_time(statements_)) return may_read_time_.emplace(true);
+  const bool only_reads = std::ranges::all_of(statements_, is_read);
+  const auto schema =
+      session_.rows_of(only_reads ? "SELECT sql FROM sqlite_master WHERE type = 'view'"
+                                  : "SELECT sql FROM sqlite_master WHERE type <> 'index'",
+                       "linearizable");
+  return may_read_time_.emplace(!schema || std::ranges::any_of(*schema, [](const Json& row) {
+    return !row.items.empty() && names_current_time(row.items.front().text);
+  }));
+}
+
+}  // namespace lockstep::shell
