@@ -29,7 +29,8 @@ from verdicts import WrongData  # noqa: E402
 # The slowest come first.
 PROGRAMS = [TABLE, MOVE_GUIDE, "recipes/*.sh", "shell/*.sh"]
 FRAMEWORK_PROGRAMS = [*FRAMEWORK_GUIDES, "frameworks/*.sh"]
-PACKAGES = ["sqlite3", "ruby-activerecord", "ruby-sqlite3", "php-cli", "php-sqlite3"]
+PACKAGES = ["sqlite3", "ruby-activerecord", "ruby-sqlite3", "php-cli", "php-sqlite3",
+            "nginx-light"]
 JOBS = 4
 RECORDING_RUNS = 3
 

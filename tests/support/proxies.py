@@ -1,10 +1,16 @@
 """Reverse proxies on loopback, for tests of the clients behind them."""
 import http.client
+import os
+import shutil
+import subprocess
 import threading
 from collections.abc import Callable
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+
+from harness import free_address, wait_until
 
 
 @dataclass
@@ -70,3 +76,35 @@ class Proxy:
     def close(self) -> None:
         self._server.shutdown()
         self._server.server_close()
+
+
+class Nginx:
+    """An nginx of its own, with the default settings apart from `directives`."""
+
+    def __init__(self, node: str, folder: Path, directives: str = "") -> None:
+        self.http = free_address()
+        folder.mkdir()
+        self._log = folder / "access.log"
+        paths = "".join(f"{kind}_temp_path {folder / kind};"
+                        for kind in ("client_body", "proxy", "fastcgi", "uwsgi", "scgi"))
+        (folder / "nginx.conf").write_text(f"""
+            daemon off; master_process off; pid {folder}/pid; events {{}}
+            http {{ access_log {self._log}; {paths} {directives}
+                server {{ listen {self.http}; location / {{ proxy_pass http://{node}; }} }} }}""")
+        program = shutil.which("nginx", path=f"{os.environ['PATH']}:/usr/sbin") or "nginx"
+        self._process = subprocess.Popen(
+            [program, "-e", folder / "error.log", "-c", folder / "nginx.conf"])
+        try:
+            # nginx writes this file after it has begun to listen.
+            wait_until((folder / "pid").exists, "the start of nginx")
+        except BaseException:
+            self.close()
+            raise
+
+    def statuses(self) -> set[int]:
+        """Returns those of its responses so far."""
+        return {int(line.split('"')[2].split()[0]) for line in self._log.read_text().splitlines()}
+
+    def close(self) -> None:
+        self._process.kill()
+        self._process.wait()

@@ -268,6 +268,10 @@ export class Call {
     if (isOwn) this.clusterId ||= answer.clusterId;
     if (isOwn && parsed) this.keys.observe(answer);
     this.session.end(ticket, answer.headers.get("x-lockstep-position"), identity.id);
+    if (!parsed && status === 413) {
+      return localFailure("NOT_LOCKSTEP", `the request is too large for the proxy at ${node.url}, which responded ` +
+        "with status 413. Raise its limit, such as client_max_body_size in nginx, or send less at once");
+    }
     if (!parsed) {
       // A proxy's error page does not tell whether the node got the request.
       const isRefusal = status >= 300 && status < 500 && status !== 408;

@@ -125,6 +125,11 @@ def _parse(node: Node, response: Response, spools_rows: bool) -> Reply:
             reply.size += parts.size
         return reply
     except (ValueError, LookupError, TypeError, AttributeError):
+        if response.status == 413:
+            return Reply("NOT_LOCKSTEP",
+                         f"the request is too large for the proxy at {node.url}, which responded "
+                         "with status 413. Raise its limit, such as client_max_body_size in nginx, "
+                         "or send less at once")
         # A proxy's error page does not tell whether the node got the request.
         is_refusal = 300 <= response.status < 500 and response.status != 408
         shown = response.body.partition(b'"stamp')[0][:200]  # A stamp has a seed of random().

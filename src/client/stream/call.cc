@@ -14,9 +14,18 @@ namespace {
 constexpr std::string_view kKeyExpired = "key-expired";
 // Using a key up needs the writer, which a cancelled call does not await for longer than this.
 constexpr Duration kSettleTime = seconds(10);
+constexpr int kSqliteTooBig = 18;
 
 // A proxy's error page does not tell whether the node got the request.
 Reply foreign_reply(const Endpoint& endpoint, const Answer& answer) {
+  if (answer.status == 413) {
+    Reply reply(Code::not_lockstep,
+                "the request is too large for the proxy at " + endpoint.url() +
+                    ", which responded with status 413. Raise its limit, such as "
+                    "client_max_body_size in nginx, or send less at once");
+    reply.extended_code = kSqliteTooBig;
+    return reply;
+  }
   const bool is_refusal = answer.status >= 300 && answer.status < 500 && answer.status != 408;
   return {is_refusal ? Code::not_lockstep : Code::outcome_unknown,
           endpoint.url() + " responded with status " + std::to_string(answer.status) + " and " +

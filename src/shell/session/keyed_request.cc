@@ -21,6 +21,8 @@ constexpr Duration kKeySupportAgeMax = seconds(60);
 // Using a key up needs the writer, which a cancelled write does not await for longer than this.
 constexpr Duration kCancelTime = seconds(10);
 constexpr unsigned kKeyTaken = 422;
+// One attempt without a node's response is usual in a failover.
+constexpr int kCutOffAttemptsMax = 2;
 // A response with a top-level error has no results, so a longer one is not parsed for it.
 constexpr std::size_t kFailedResponseBytesMax = 64U << 10U;
 
@@ -55,19 +57,33 @@ std::optional<std::string> request_error_in(const client::Answer& answer) {
   return std::string(body->text_of("error"));
 }
 
+// A node names its version in each response of its API. Status 413 is left to the caller, because
+// a node can send that before its API sees the request.
+bool is_refusal_of_proxy(const client::Answer& answer) {
+  return answer.status >= 400 && answer.status < 500 && answer.status != kUnauthorized &&
+         answer.status != 413 && answer.header("x-rqlite-version") == nullptr;
+}
+
+bool is_cut_off(const Result<client::Answer>& attempt) {
+  if (!attempt) return attempt.error().code == Errc::unknown;
+  return attempt->status != 200 && attempt->header("x-rqlite-version") == nullptr &&
+         client::outcome_of(*attempt).effect == Effect::unknown;
+}
+
 class KeyedRequest {
  public:
-  KeyedRequest(Session& session, const client::Request& request, client::Cluster* cluster)
-      : session_(session), request_(request) {
+  KeyedRequest(Session& session, const client::Request& request, client::Cluster* cluster,
+               OnProxyLimit on_proxy_limit)
+      : session_(session),
+        request_(request),
+        may_give_up_(on_proxy_limit == OnProxyLimit::give_up) {
     if (cluster == nullptr) return;
     sender_.emplace(*cluster, client::Waiting{.stop = session.stop});
     if (session.settings.has_timeout) sender_->waiting.silence = session.settings.timeout;
   }
 
   Result<client::Answer> run() {
-    const Settings& settings = session_.settings;
-    const bool is_limited = settings.has_timeout && settings.timeout > Duration{};
-    client::Backoff backoff(is_limited ? settings.timeout : kKeyedRetryTime);
+    client::Backoff backoff(retry_time());
     while (true) {
       if (key_.empty() && sender_) key_ = sender_->make_key().value_or("");
       if (key_.empty()) {
@@ -78,10 +94,15 @@ class KeyedRequest {
       }
       Result<client::Answer> last = ask_once(request_, key_);
       const Next next = last ? judge(*last) : judge(last.error());
+      if (next == Next::done && may_give_up_ && is_refusal_of_proxy(*last))
+        return fail(kStoppedByProxy, session_.refusal(*last));
       if (next == Next::done) return last;
       if (next == Next::without_key) return ask_once(request_, "");
-      if (doubt_ && sender_ && (sender_->has_timed_out() || session_.is_interrupted()))
-        return cancel();
+      if (may_give_up_ && doubt_ && is_cut_off(last) && ++cut_offs_ == kCutOffAttemptsMax) {
+        TRY(give_key_up());
+        backoff = client::Backoff(retry_time());
+      }
+      if (is_cancelled()) return cancel();
       if (next == Next::again && backoff.wait(session_.stop)) continue;
       // The next request of a script then fails at once if no node can be reached.
       session_.keys.reset();
@@ -95,6 +116,16 @@ class KeyedRequest {
 
  private:
   enum class Next : std::uint8_t { done, again, without_key, give_up };
+
+  [[nodiscard]] Duration retry_time() const {
+    const Settings& settings = session_.settings;
+    return settings.has_timeout && settings.timeout > Duration{} ? settings.timeout
+                                                                 : kKeyedRetryTime;
+  }
+
+  [[nodiscard]] bool is_cancelled() const {
+    return doubt_ && sender_ && (sender_->has_timed_out() || session_.is_interrupted());
+  }
 
   static std::string new_key(const std::string& index) {
     const auto bits = client::system_platform().random_bits();
@@ -132,6 +163,20 @@ class KeyedRequest {
 
   static bool is_success(const Result<client::Answer>& answer) {
     return answer && !request_error_in(*answer) && first_error_in(answer->body);
+  }
+
+  // Fails with kStoppedByProxy once no attempt can commit. It succeeds if one has run, whose
+  // response the next attempt gets, or if the write is cancelled. A proxy may have left an attempt
+  // running, and then cuts these requests off too while they wait for the writer.
+  Status give_key_up() {
+    for (client::Backoff backoff(retry_time()); !is_cancelled();) {
+      const Result<client::Answer> used = use_key_up();
+      if (is_success(used)) return fail(kStoppedByProxy, "no node has responded to the request");
+      is_key_stored_ = used && used->status == kKeyTaken;
+      if (is_key_stored_) break;
+      if (!backoff.wait(session_.stop) && !is_cancelled()) return std::unexpected(*doubt_);
+    }
+    return {};
   }
 
   Result<client::Answer> cancel() {
@@ -205,6 +250,8 @@ class KeyedRequest {
 
   Session& session_;
   const client::Request& request_;
+  const bool may_give_up_;
+  int cut_offs_ = 0;
   std::optional<ClusterSender> sender_;
   std::string lost_;  // Why the last response of `sender_` did not arrive.
   std::string key_;
@@ -216,8 +263,8 @@ class KeyedRequest {
 }  // namespace
 
 Result<client::Answer> send_keyed(Session& session, const client::Request& request,
-                                  client::Cluster* cluster) {
-  return KeyedRequest(session, request, cluster).run();
+                                  client::Cluster* cluster, OnProxyLimit on_proxy_limit) {
+  return KeyedRequest(session, request, cluster, on_proxy_limit).run();
 }
 
 }  // namespace lockstep::shell

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -25,11 +26,18 @@ struct KeySupport {
   std::chrono::steady_clock::time_point asked;
 };
 
+// What becomes of a write that a proxy refuses, or whose attempts it keeps cutting off.
+enum class OnProxyLimit : std::uint8_t {
+  keep_trying,
+  give_up,  // It fails with kStoppedByProxy, unless an attempt has run. The caller can send less.
+};
+inline constexpr Errc kStoppedByProxy = Errc::timeout;
+
 // Returns the complete response that holds for all attempts, which may be a failure. Errc::unknown:
 // the write may or may not take effect. Errc::exists: it has run, and its results are missing.
 // After any other error it never takes effect. With a `cluster`, the write goes through that
 // (cluster_sender.h), and Ctrl-C and -t cancel it for certain.
 Result<client::Answer> send_keyed(Session& session, const client::Request& request,
-                                  client::Cluster* cluster);
+                                  client::Cluster* cluster, OnProxyLimit on_proxy_limit);
 
 }  // namespace lockstep::shell

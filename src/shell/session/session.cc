@@ -162,7 +162,7 @@ Status Session::send(const Batch& batch, Results& results) {
     return read = checked(reader.put(piece));
   };
   const auto attempt = [&]() -> Result<client::Answer> {
-    if (batch.is_keyed) return send_keyed(*this, request, batch.cluster);
+    if (batch.is_keyed) return send_keyed(*this, request, batch.cluster, batch.on_proxy_limit);
     auto answer = nodes.ask(request, statement_patience(), batch.repeat, receiver);
     if (answer || !read) return answer;
     return std::unexpected(without_response(std::move(answer).error(), may_write));

@@ -111,7 +111,8 @@ class Session {
     client::Repeat repeat = client::Repeat::never;
     std::string narrower_path{};         // It needs fewer permissions, and is tried after a 401.
     bool is_keyed = false;               // See send_keyed(). `results` sees only the last response.
-    client::Cluster* cluster = nullptr;  // See send_keyed().
+    client::Cluster* cluster = nullptr;  // See send_keyed() for these two.
+    OnProxyLimit on_proxy_limit = OnProxyLimit::keep_trying;
   };
   // A request that fails as a whole has the codes and the reason of failure_of().
   Status send(const Batch& batch, Results& results);

@@ -53,7 +53,10 @@ bool is_failed_commit(const Error& error) {
 void Committer::run() {
   if (transaction_.only_reads()) return run_reads();
   if (!needs_stream() && try_request() == Attempt::done) return;
-  if (connection_.run(transaction_, {.moving_time = MovingTime::warn}) == Ran::done) return;
+  const StreamTransaction::Plan plan{
+      .moving_time = is_stopped_by_proxy_ ? MovingTime::refuse : MovingTime::warn,
+      .in_pieces = is_stopped_by_proxy_};
+  if (connection_.run(transaction_, plan) == Ran::done) return;
   is_last_attempt_ = true;
   if (connection_.has_own_foreign_keys()) {
     send_text();
@@ -159,12 +162,17 @@ Committer::Attempt Committer::try_out(KeptResults& results, bool& is_passed) {
   }
 }
 
+OnProxyLimit Committer::on_proxy_limit() const {
+  const bool has_pieces = !is_last_attempt_ && transaction_.statements.size() > 1;
+  return has_pieces ? OnProxyLimit::give_up : OnProxyLimit::keep_trying;
+}
+
 CounterWrite Committer::counters_to_set() const {
   return connection_.counters_for(transaction_.statements);
 }
 
 FramedRequest Committer::request_with_statements() const {
-  FramedRequest request(connection_.keyed_batch(true));
+  FramedRequest request(connection_.keyed_batch(true, on_proxy_limit()));
   // This overflows if the cluster's setting has changed since the shell read it.
   request.add(Role::required, "SELECT abs(-9223372036854775807 - (foreign_keys <> " +
                                   std::to_string(int{connection_.enforces_foreign_keys()}) +
@@ -204,7 +212,7 @@ Committer::Attempt Committer::send_text() {
   for (const std::string& each : counters_to_set().statements()) text += each + ';';
   for (const std::string& each : session_.repeated_pragmas(false)) text += terminable(each) + ';';
   for (const client::Statement& each : transaction_.statements) text += terminable(each.sql) + ';';
-  FramedRequest request(connection_.keyed_batch(false));
+  FramedRequest request(connection_.keyed_batch(false, on_proxy_limit()));
   request.add(Role::required, text + "COMMIT");
   request.add(Role::ignored, "ROLLBACK");
   request.add(Role::counters, FramedRequest::kCountersQuery);
@@ -243,7 +251,9 @@ void Committer::note_effects(const FramedRequest& request) {
 }
 
 Committer::Attempt Committer::report(Error error) {
-  if (error.reason == Reason::too_large && !is_last_attempt_) return Attempt::gave_way;
+  is_stopped_by_proxy_ = error.code == kStoppedByProxy;
+  if ((is_stopped_by_proxy_ || error.reason == Reason::too_large) && !is_last_attempt_)
+    return Attempt::gave_way;
   if (error.code == Errc::exists)
     error.text =
         "the transaction has run, but its response was lost, and exceeds the 1 MiB that can be "

@@ -1,6 +1,7 @@
 // Commits a script's transaction. It goes as one request with an idempotency key, so that it takes
 // the writer only once it has arrived, and has one time on older nodes too. It runs on the stream
-// if it needs the stream's state or exceeds a limit of requests (docs/reference/shell.md).
+// if it needs the stream's state or exceeds a limit of requests or of a proxy
+// (docs/reference/shell.md).
 #pragma once
 
 #include <cstdint>
@@ -40,6 +41,7 @@ class Committer {
   Attempt send_statements(KeptResults* trial);
   Attempt send_text();
   [[nodiscard]] FramedRequest request_with_statements() const;
+  [[nodiscard]] OnProxyLimit on_proxy_limit() const;
   [[nodiscard]] CounterWrite counters_to_set() const;
   void note_effects(const FramedRequest& request);
   Attempt report(Error error);
@@ -49,6 +51,7 @@ class Committer {
   const ScriptTransaction& transaction_;
   const TempObjects& objects_;
   bool is_last_attempt_ = false;  // It must not give way.
+  bool is_stopped_by_proxy_ = false;
 };
 
 }  // namespace lockstep::shell

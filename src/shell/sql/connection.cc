@@ -148,11 +148,12 @@ bool Connection::has_own_foreign_keys() const {
   return cluster_foreign_keys_ && enforces_foreign_keys() != *cluster_foreign_keys_;
 }
 
-Session::Batch Connection::keyed_batch(bool is_transaction) {
+Session::Batch Connection::keyed_batch(bool is_transaction, OnProxyLimit on_proxy_limit) {
   return {.path = is_transaction ? "/db/request?transaction" : "/db/request",
           .statements = {},
           .is_keyed = true,
-          .cluster = &*cluster_};
+          .cluster = &*cluster_,
+          .on_proxy_limit = on_proxy_limit};
 }
 
 client::CallOptions Connection::call_options() const {

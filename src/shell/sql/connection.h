@@ -53,7 +53,7 @@ class Connection {
   // A PRAGMA has made the session differ from the cluster's setting.
   [[nodiscard]] bool has_own_foreign_keys() const;
   // Returns an empty request with a key, which goes to the stream's cluster.
-  Session::Batch keyed_batch(bool is_transaction);
+  Session::Batch keyed_batch(bool is_transaction, OnProxyLimit on_proxy_limit);
   // It is false while a write whose outcome is unknown may have been the last to insert a row.
   [[nodiscard]] bool knows_counters() const { return knows_counters_; }
   // What a request must write before the statements, so that they see the session's counters.

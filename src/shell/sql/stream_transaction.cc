@@ -13,6 +13,10 @@ namespace {
 // A transaction takes the writer with its first request, so that should hold all of it.
 constexpr std::size_t kFirstRequestStatementsMax = 100'000;
 constexpr std::size_t kFirstRequestBytesMax = 32U << 20U;
+// The JSON of such a piece usually stays below 1 MiB, which is the default limit of nginx.
+constexpr std::size_t kPieceStatementsMax = 2000;
+constexpr std::size_t kPieceBytesMax = 512U << 10U;
+constexpr std::size_t kPiecesOfStoppedRequest = 8;
 
 }  // namespace
 
@@ -32,8 +36,11 @@ client::Outcome StreamTransaction::run(client::CallOptions options) {
   options.wants_fixed_time = true;
   options.first_statements_max = kFirstRequestStatementsMax;
   options.first_bytes_max = kFirstRequestBytesMax;
+  if (plan_.in_pieces) send_less_than(statements_, options);
+  const bool may_warn = plan_.moving_time == MovingTime::warn;
   client::Backoff backoff(options.timeout);
   client::Outcome outcome;
+  client::Outcome stopped;  // The last failure that has led to smaller pieces.
   while (true) {
     outcome = attempt(options);
     // Smaller requests may fit the node's memory, and each has its own limit on results.
@@ -41,6 +48,15 @@ client::Outcome StreamTransaction::run(client::CallOptions options) {
         (outcome.code == Code::response_too_large && results_.size() > 1)) {
       options.first_bytes_max = 0;
       if (std::exchange(options.first_statements_max, 0) != 0) continue;
+    }
+    // A stream with objects cannot be replaced, so it would keep the PRAGMAs and the counters of
+    // the statements that have run.
+    const bool can_start_again = !had_objects || (results_.empty() && !outcome.has_lost_objects);
+    if (failed_piece_.size() > 1 && can_start_again && may_be_limit_of_proxy(outcome)) {
+      if (!had_objects && !results_.empty()) stream_.close(pragmas);
+      send_less_than(failed_piece_, options);
+      stopped = outcome;
+      continue;
     }
     if (had_objects || outcome.kind != client::Outcome::Kind::no_effect) break;
     // The next attempt must not see the PRAGMAs and counters that this one has left.
@@ -52,7 +68,44 @@ client::Outcome StreamTransaction::run(client::CallOptions options) {
   }
   // The rollback has dropped the objects that the transaction created.
   if (!outcome && !had_objects && stream_.has_objects()) stream_.close(stream_.pragmas());
-  return outcome;
+  if (!lacks_fixed_time_ || !piece_size_) return outcome;
+  session_.note(
+      "The transaction may read the time, and cannot be sent in smaller requests, because " +
+      outcome.message + session_.place);
+  if (!may_warn) return outcome;
+  lacks_fixed_time_ = false;
+  results_.clear();
+  return stopped;
+}
+
+// A proxy refuses a request with a page of its own. If it only ends the connection or reports a
+// timeout, a read tells that from an outage of the cluster. The client has then already sent the
+// first request of a transaction again and again. It cannot do that for a later one.
+bool StreamTransaction::may_be_limit_of_proxy(const client::Outcome& outcome) {
+  if (outcome.code == client::Code::not_lockstep) return true;
+  const bool is_lost = outcome.kind == client::Outcome::Kind::no_effect &&
+                       (outcome.reason.empty() || outcome.reason == "fault") &&
+                       (outcome.code == client::Code::unavailable || piece_size_);
+  return is_lost && session_.rows_of("SELECT 1", "linearizable");
+}
+
+// Pieces must not give a moving time to a transaction that would have had one time in a request.
+void StreamTransaction::send_less_than(Statements stopped, client::CallOptions& options) {
+  std::size_t bytes = 0;
+  for (const client::Statement& each : stopped) bytes += each.size();
+  piece_size_ = {std::min(stopped.size() / kPiecesOfStoppedRequest, kPieceStatementsMax),
+                 std::min(bytes / kPiecesOfStoppedRequest, kPieceBytesMax)};
+  options.first_statements_max = options.first_bytes_max = 0;
+  if (plan_.moving_time == MovingTime::warn) plan_.moving_time = MovingTime::refuse;
+}
+
+StreamTransaction::Statements StreamTransaction::first_piece_of(Statements rest) const {
+  if (!piece_size_) return rest;
+  std::size_t count = 1;
+  for (std::size_t bytes = rest.front().size();
+       count < std::min(rest.size(), piece_size_->statements); ++count)
+    if ((bytes += rest[count].size()) > piece_size_->bytes) break;
+  return rest.first(count);
 }
 
 client::Outcome StreamTransaction::attempt(const client::CallOptions& options) {
@@ -67,11 +120,14 @@ client::Outcome StreamTransaction::attempt(const client::CallOptions& options) {
     if (!each.columns.empty())
       held.with_rows = std::make_unique<client::StatementResult>(std::move(each));
   };
-  // Only the last query of a request can have a result of any size.
-  const std::size_t step = writes ? statements_.size() : 1;
   client::Outcome outcome;
-  for (std::size_t i = 0; outcome && i < statements_.size(); i += step) {
-    outcome = stream_.run(statements_.subspan(i, step), keep, options);
+  failed_piece_ = {};
+  for (Statements rest = statements_; outcome && !rest.empty();) {
+    // Only the last query of a request can have a result of any size.
+    const Statements piece = writes ? first_piece_of(rest) : rest.first(1);
+    rest = rest.subspan(piece.size());
+    outcome = stream_.run(piece, keep, options);
+    if (!outcome) failed_piece_ = piece;
     // A moving time can also be the cause of an error, such as that of a CHECK constraint.
     if (!outcome && (!outcome.is_from_sqlite || plan_.moving_time != MovingTime::refuse)) break;
     if (client::Outcome checked = check_time(); !checked) outcome = std::move(checked);

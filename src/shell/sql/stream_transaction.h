@@ -1,7 +1,9 @@
 // Runs statements as one transaction on the shell's stream, again and again while that certainly
 // has had no effect. It asks for one time in all statements, and prints no results.
+// If a proxy stops a request for its size or its duration, the next attempt has smaller ones.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -20,6 +22,7 @@ class StreamTransaction {
   struct Plan {
     bool commits = true;
     MovingTime moving_time = MovingTime::accept;
+    bool in_pieces = false;  // A proxy has already stopped a request with all the statements.
   };
   // The results are held until the outcome is known. Most have only a count.
   struct HeldResult {
@@ -37,11 +40,21 @@ class StreamTransaction {
   client::Outcome run(client::CallOptions options);
   // Those of the statements that have succeeded in the last attempt.
   [[nodiscard]] std::vector<HeldResult>& results() { return results_; }
-  // It was rolled back because of MovingTime::refuse.
+  // It was rolled back because its plan has MovingTime::refuse.
   [[nodiscard]] bool lacks_fixed_time() const { return lacks_fixed_time_; }
 
  private:
+  using Statements = std::span<const client::Statement>;
+  // The limits of a piece. It has one statement in any case.
+  struct PieceSize {
+    std::size_t statements = 0;
+    std::size_t bytes = 0;
+  };
+
   client::Outcome attempt(const client::CallOptions& options);
+  [[nodiscard]] Statements first_piece_of(Statements rest) const;
+  bool may_be_limit_of_proxy(const client::Outcome& outcome);
+  void send_less_than(Statements stopped, client::CallOptions& options);
   client::Outcome check_time();
   bool may_read_time();
 
@@ -51,6 +64,8 @@ class StreamTransaction {
   Plan plan_;
   const bool objects_name_time_;
   std::vector<HeldResult> results_;
+  std::optional<PieceSize> piece_size_;
+  Statements failed_piece_;  // Of the last attempt. It is empty if only the end has failed.
   std::optional<bool> may_read_time_;
   bool has_warned_ = false;
   bool lacks_fixed_time_ = false;
