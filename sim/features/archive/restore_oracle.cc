@@ -242,6 +242,9 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     }
     return had_passed && excluded("doubtful restore times");
   };
+  // An entry's time is when its leader applied it, which can be after a follower did. If that
+  // leader is then deposed, the next entries have no such time, but cannot be due before this one.
+  bool follows_slow_leader = false;
   for (const auto& [index, entry] : content.entries) {
     // A doubt must begin with an entry that may be later, and end with one that may be earlier.
     if (restored.doubt &&
@@ -254,7 +257,10 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     // Other nodes may have archived the entry too, by their own clocks. A restore reads one copy.
     const WallTime lowest = is_own ? std::ranges::min(entry.times) : commit->lowest;
     const WallTime highest = is_own ? std::ranges::max(entry.times) : commit->highest;
-    if (index > range.latest && highest <= time && !is_step_hidden(index))
+    if (is_own)
+      follows_slow_leader = index > range.latest && commit->highest <= time && lowest > time;
+    if (index > range.latest && highest <= time && !is_step_hidden(index) &&
+        !(follows_slow_leader && excluded("doubtful restore times")))
       return fmt::format("{}, but entry {} was committed by {}", result, index.value,
                          restore::time_text(highest));
     if (index <= range.earliest && lowest > time)
