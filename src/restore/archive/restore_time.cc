@@ -46,14 +46,14 @@ std::vector<const node::ObjectName*> suspects_of(const node::ArchiveHistory& his
     // Objects overlap, so the one before this may be a late copy of early entries.
     const bool crosses =
         is_late ? log.first <= early_through.next() || previous.time <= time : previous.time > time;
-    // Retention may have deleted the late object before the oldest one.
-    const bool is_oldest = i == 0;
+    // The late object before this one may have been deleted by retention, or never been written.
+    const bool follows_gap = i == 0 || log.first > previous.last.next();
     if (!is_late) early_through = std::max(early_through, log.last);
     const bool may_step = log.time < previous.time || log.writer != previous.writer;
     const bool is_near =
         std::min(distance_ms(log.time, time), distance_ms(previous.time, time)) <= kClockErrorMaxMs;
     const bool is_neighbour = i + kNeighbours >= here && i < here + kNeighbours;
-    if (crosses || is_oldest || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
+    if (crosses || follows_gap || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
   }
   std::ranges::sort(suspects, {}, [time](const node::ObjectName* log) {
     return std::tuple(distance_ms(log->time, time), log->first, log->last);
