@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -155,6 +156,36 @@ bool misplaced_batch_hides_log_end(Machine& machine) {
   return true;
 }
 
+// Whether injected damage has hit every page of db.sqlite that the WAL does not replace. A node
+// takes such a file for another database, and leaves it to the operator
+// (docs/internals/storage.md).
+bool is_damaged_throughout(const SimDisk& disk) {
+  constexpr std::size_t kPageBytes = 4096;
+  constexpr std::size_t kWalHeaderBytes = 32;
+  constexpr std::size_t kFrameBytes = 24 + kPageBytes;
+  std::set<std::uint64_t> in_wal;
+  const std::string wal = disk.contents("db.sqlite-wal").value_or("");
+  for (std::size_t at = kWalHeaderBytes; at + kFrameBytes <= wal.size(); at += kFrameBytes) {
+    std::uint64_t page = 0;
+    for (const char byte : wal.substr(at, 4)) page = page << 8U | static_cast<unsigned char>(byte);
+    in_wal.insert(page);
+  }
+  SimDisk copy(Rng(1));
+  copy.copy_from(disk, "db.sqlite");
+  const auto file = copy.open("db.sqlite", env::OpenMode::existing);
+  if (!file) return false;
+  std::string bytes(kPageBytes, '\0');
+  unsigned damaged = 0;
+  for (std::uint64_t page = 1; page * kPageBytes <= (*file)->size().value_or(0); ++page) {
+    if (!(*file)->read((page - 1) * kPageBytes, bytes)) return false;
+    if (copy.take_damage_was_read())
+      ++damaged;
+    else if (!in_wal.contains(page))
+      return false;
+  }
+  return damaged >= 4;  // Fewer pages prove nothing to a node.
+}
+
 // Each copy of a small state without which the other one still holds it.
 std::vector<RotPlace> spare_slots_of(Machine& machine) {
   std::vector<RotPlace> slots;
@@ -263,8 +294,8 @@ bool World::rot(std::size_t number, Rng& rng) {
 }
 
 // Whether a machine that has rotted may refuse to start: it has lost both copies of its vote, its
-// log lists no peer to repair from, or a misplaced batch hides where its log ends. Scenario tests
-// do worse things to disks than rot() does.
+// log lists no peer to repair from, a misplaced batch hides where its log ends, or its database is
+// damaged throughout. Scenario tests do worse things to disks than rot() does.
 bool World::is_beyond_help(Machine& machine) const {
   if (!swarm_.asks_for_grounds) return true;
   SimDisk copy(Rng(1));
@@ -274,7 +305,8 @@ bool World::is_beyond_help(Machine& machine) const {
   const auto known = storage::known_members(copy);
   const auto is_peer = [&](const raft::Member& each) { return each.id.value != machine.name(); };
   const bool lost_peers = known && std::ranges::none_of(known->members, is_peer);
-  return (lost_vote || lost_peers || misplaced_batch_hides_log_end(machine)) &&
+  return (lost_vote || lost_peers || misplaced_batch_hides_log_end(machine) ||
+          is_damaged_throughout(machine.disk())) &&
          excluded("nodes that cannot repair themselves");
 }
 
