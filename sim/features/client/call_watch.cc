@@ -15,6 +15,12 @@ namespace {
 constexpr Duration kCalmSpan = seconds(8);
 constexpr std::uint64_t kCalmResponses = 8;
 
+bool has_link_slower_than_steps(const Swarm& swarm) {
+  const auto timeout = swarm.tunables.find("step_timeout");
+  return timeout != swarm.tunables.end() &&
+         Duration(timeout->second) < swarm.network.round_trip_max;
+}
+
 std::string_view header_in(const auto& headers, std::string_view name) {
   for (const auto& [key, value] : headers)
     if (key == name) return value;
@@ -120,6 +126,11 @@ std::string CallWatch::objection_to_unknown(std::string_view message, Duration t
   if (const Duration lasted = world_.now() - *call_.first_trouble; lasted < timeout)
     return fmt::format("it gave up {} after its first failure; expected {}", to_string(lasted),
                        to_string(timeout));
+  // Over such a link, each attempt of a follower times out before the leader's reply can arrive.
+  if (has_link_slower_than_steps(world_.swarm()) &&
+      message.contains("timed out waiting for the leader's response") &&
+      excluded("steps whose timeout is shorter than a round trip"))
+    return "";
   if (call_.worked_since)
     return fmt::format("from {} s on, it reached a cluster that committed other writes for {}",
                        seconds_text(*call_.worked_since), to_string(kCalmSpan));
