@@ -13,11 +13,15 @@ constexpr char kServerNames[] =
     "pragma_function_list UNION SELECT 'collation', lower(name) FROM pragma_collation_list UNION "
     "SELECT 'module', lower(name) FROM pragma_module_list) "
     "WHERE instr(?, ' ' || kind || ':' || name || ' ')";
-// `words` is the SQL in lower case, and `packed` also lacks its spaces and closing quotes.
+// `words` is the SQL in lower case, and `packed` also lacks its spaces and closing quotes. A
+// table's name is followed by a parenthesis like a function's. So `packed` starts at the first
+// parenthesis of a table or an index, and has a # before the table that a foreign key names.
 constexpr char kSchemaObjects[] =
     "SELECT type || ' ' || name, sql FROM (SELECT *, lower(sql) || ' ' AS words, "
-    "replace(replace(replace(replace(replace(lower(sql), ' ', ''), '\"', ''), '''', ''), '`', ''), "
-    "']', '') AS packed FROM main.sqlite_master WHERE sql IS NOT NULL) WHERE ";
+    "replace(replace(replace(replace(replace(replace(lower(CASE WHEN type IN ('table', 'index') "
+    "THEN substr(sql, instr(sql, '(')) ELSE sql END), ' ', ''), '\"', ''), '''', ''), '`', ''), "
+    "']', ''), 'references', 'references#') AS packed FROM main.sqlite_master WHERE sql IS NOT "
+    "NULL) WHERE ";
 constexpr char kIfVersionDiffers[] =
     "SELECT 1 FROM pragma_schema_version WHERE CASE CAST(schema_version AS TEXT) WHEN ? THEN 0 "
     "ELSE ";
@@ -67,8 +71,9 @@ std::string may_use(const Name& name) {
   const std::string has_word =
       "instr(words, '" + text + "') AND words GLOB '*[^a-z0-9_]" + text + "[^a-z0-9_]*'";
   if (name.kind == "collation") return has_word + " AND instr(words, 'collate')";
-  if (name.kind != "function" || is_function_keyword(text)) return has_word;
-  return has_word + " AND packed GLOB '*" + text + kAfterFunction + '\'';
+  if (name.kind != "function" || is_function_keyword(text) || text.contains("references"))
+    return has_word;
+  return has_word + " AND packed GLOB '*[^#]" + text + kAfterFunction + '\'';
 }
 
 std::string possible_users(const Names& names) {
