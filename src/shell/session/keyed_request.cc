@@ -106,6 +106,8 @@ class KeyedRequest {
       if (next == Next::again && backoff.wait(session_.stop)) continue;
       // The next request of a script then fails at once if no node can be reached.
       session_.keys.reset();
+      if (is_key_stored_ && cut_offs_ > kCutOffAttemptsMax)
+        return fail(Errc::exists, std::string(kResultsCutOff));
       if (doubt_) return std::unexpected(*std::move(doubt_));
       if (key_.empty())
         return fail(Errc::refused,

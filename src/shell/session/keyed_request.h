@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 #include "client/http.h"
@@ -32,6 +33,11 @@ enum class OnProxyLimit : std::uint8_t {
   give_up,  // It fails with kStoppedByProxy, unless an attempt has run. The caller can send less.
 };
 inline constexpr Errc kStoppedByProxy = Errc::timeout;
+// The text of Errc::exists if an attempt has run, and a proxy cuts off each request for its
+// results.
+inline constexpr std::string_view kResultsCutOff =
+    "the transaction has run, but a proxy cuts off every request for its results. It has committed "
+    "unless a statement failed, so check the data";
 
 // Returns the complete response that holds for all attempts, which may be a failure. Errc::unknown:
 // the write may or may not take effect. Errc::exists: it has run, and its results are missing.

@@ -143,7 +143,8 @@ client::Outcome StreamTransaction::check_time() {
   if (plan_.moving_time == MovingTime::accept || stream_.has_fixed_time() || !may_read_time())
     return {};
   const std::string problem =
-      "the cluster does not give this transaction one time, as nodes before release 0.8.0 cannot";
+      "the cluster does not give this transaction one time (a node is older than 0.8.0, or the "
+      "transaction ran a query before it needed the writer)";
   if (plan_.moving_time == MovingTime::refuse) {
     lacks_fixed_time_ = true;
     return {client::Outcome::Kind::error, client::Code::leader_too_old, problem};
