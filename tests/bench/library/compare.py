@@ -60,8 +60,11 @@ class Worker:
         return json.loads(line)
 
     def _sockets(self) -> set[str]:
+        """Omits the Unix socket with which each connection of the library wakes itself."""
+        lines = Path("/proc/net/unix").read_text().splitlines()
+        local = {f"socket:[{line.split()[6]}]" for line in lines}
         names = (os.readlink(link) for link in self._proc.glob("fd/*"))
-        return {name for name in names if name.startswith("socket:")}
+        return {name for name in names if name.startswith("socket:")} - local
 
     def run_round(self, seconds: float, nodes: list[str]) -> None:
         views = self.ask("views")
