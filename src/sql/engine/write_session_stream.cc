@@ -46,6 +46,16 @@ std::uint64_t digest_on_writer(const StatementOutcome& outcome, bool in_transact
   return hash.value();
 }
 
+// The digest of a failed statement has two forms, and the cluster version may have been raised
+// since the statement first ran. The recorded digest can therefore have either form.
+bool matches_on_writer(const ExecutedStatement& executed, bool in_transaction,
+                       std::uint64_t recorded) {
+  if (executed.digest == recorded) return true;
+  const std::uint64_t to_other_form = digest_on_writer(executed.outcome, in_transaction, false) ^
+                                      digest_on_writer(executed.outcome, in_transaction, true);
+  return (executed.digest ^ to_other_form) == recorded;
+}
+
 }  // namespace
 
 Status WriteSession::enter_stream(const StreamWork& work, const wire::Room& room) {
@@ -107,11 +117,11 @@ Status WriteSession::repeat(const StreamWork& work, StreamProgress& progress, Ba
     TRY_ASSIGN(const ExecutedStatement executed,
                run_traced(statement.command, stamp, mode, work.is_observed && !statement.is_read,
                           progress, batch));
-    const bool differs =
-        statement.is_read
-            ? !matches_read(executed.outcome.result, statement.digest) &&
-                  !LOCKSTEP_BUG(upgrade_not_validated)
-            : executed.digest != statement.digest && !LOCKSTEP_BUG(repeat_ignores_digests);
+    const bool differs = statement.is_read
+                             ? !matches_read(executed.outcome.result, statement.digest) &&
+                                   !LOCKSTEP_BUG(upgrade_not_validated)
+                             : !matches_on_writer(executed, in_transaction(), statement.digest) &&
+                                   !LOCKSTEP_BUG(repeat_ignores_digests);
     // Otherwise the next statement would commit by itself.
     if (differs || (statement.is_read && !in_transaction())) progress.conflict = i;
     if (progress.conflict) progress.shortage = shortage_in(executed.outcome.result);

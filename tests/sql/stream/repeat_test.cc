@@ -75,6 +75,16 @@ TEST(Repeat, a_failed_insert_that_keeps_another_rowid_is_a_conflict_from_cluster
   }
 }
 
+TEST(Repeat, raising_the_cluster_version_after_a_failed_statement_is_no_conflict) {
+  StreamRig rig({kTable, "INSERT INTO t VALUES(1,'old',0)"});
+  rig.has_failure_digests = false;
+  TransactionRecord record{.begins = true};
+  rig.extend(record, {"INSERT INTO t VALUES(2,'new',0)", "INSERT INTO t VALUES(1,'taken',0)"});
+  rig.has_failure_digests = true;
+  EXPECT_FALSE(rig.commit(record).conflict.has_value());
+  EXPECT_EQ(rig.write({"SELECT count(*) AS c FROM t"}), "c [] 2");
+}
+
 TEST(Repeat, a_change_that_the_client_could_not_see_is_no_conflict) {
   StreamRig rig({kTable, "INSERT INTO t VALUES(1,'old',0)"});
   TransactionRecord record{.begins = true};
