@@ -91,8 +91,7 @@ Status ChangeLog::load(const Commit& commit) {
   std::uint64_t floor = commit.at.value - 1;
   const bool is_first = !has_table(connection_.handle(), kChangesTable);
   if (is_first) {
-    TRY_ASSIGN(const std::string version, connection_.value_of("PRAGMA main.schema_version"));
-    if (version == "0") floor = 0;
+    if (commit.is_first_schema) floor = 0;
     const ReservedNames names(connection_.handle());
     TRY(connection_.exec(kCreateChanges));
   }

@@ -36,7 +36,11 @@ class ChangeLog {
     LogIndex at;
     WallTime stamp;
     std::uint32_t pages_max = 0;  // The disk quota of the database; 0 if there is none.
+    // The database had never had a schema before this commit. It matters only until is_loaded().
+    bool is_first_schema = false;
   };
+  // Whether write() has read or started the log.
+  [[nodiscard]] bool is_loaded() const { return state_.has_value(); }
   // Whether write() would do anything.
   [[nodiscard]] bool has_work(const ChangeBuffer& buffer);
   // Starts the log if necessary, removes what has expired, and moves the buffer's events into it.

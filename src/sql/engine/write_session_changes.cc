@@ -3,6 +3,8 @@
 #include <utility>
 
 #include "sql/engine/write_session.h"
+#include "sql/util/big_endian.h"
+#include "sql/util/file_header.h"
 
 namespace lockstep::sql {
 
@@ -19,8 +21,13 @@ Status WriteSession::store_changes(Batch& batch) {
     pages_max_.reset();
     TRY(connection_->exec("PRAGMA max_page_count=4294967294"));
   }
-  const ChangeLog::Commit stored{
-      .at = batch.at, .stamp = batch.stamp, .pages_max = batch.room.pages_max};
+  ChangeLog::Commit stored{.at = batch.at, .stamp = batch.stamp, .pages_max = batch.room.pages_max};
+  if (!change_log_->is_loaded()) {
+    // The batch's own statements have run by now, and may have created the first table.
+    Page first;
+    TRY(context_.overlay.read_old_page(1, first));
+    stored.is_first_schema = big32(first.data() + kSchemaCookieAt) == 0;
+  }
   TRY_ASSIGN(batch.change_row, change_log_->write(context_.changes, stored, batch.warnings));
   return commit();
 }

@@ -139,6 +139,15 @@ TEST_F(ChangeCaptureTest, a_position_keeps_its_stamp_after_its_commit_has_expire
   EXPECT_EQ(page_after(since_ + 3).since_stamp, 9'000);
 }
 
+// A leader normally starts the log before any write, but a full disk can prevent that.
+TEST_F(ChangeCaptureTest, a_log_that_starts_with_the_first_table_holds_the_whole_history) {
+  const raft::Entry noop = entry(1, {});
+  ASSERT_TRUE(rig_->apply({&noop, 1}));
+  rig_->run({"CREATE TABLE t(v)"});
+  ASSERT_TRUE(page_after(0).is_retained);
+  EXPECT_EQ(events_of({"INSERT INTO t VALUES(5)"}), "S t; I t 1=5; ");
+}
+
 TEST_F(ChangeCaptureTest, the_start_up_check_passes_exactly_if_the_values_are_right) {
   events_of({"CREATE TABLE t(v AS (n), n)"});
   EXPECT_EQ(check_capture({}).has_value(), events_of({"INSERT INTO t VALUES(4)"}) == "I t 1=4; ");
