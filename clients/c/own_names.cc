@@ -63,9 +63,13 @@ Verdict refuse_name(const std::string& user, const Name& name) {
                                   : "the " + name.kind + ' ' + name.text +
                                         ", which this program has defined, but a Lockstep cluster "
                                         "would use its own. Remove the definition";
-  return cluster_error(user + " uses " + problem +
-                       ", or accept the cluster's results with the option server_functions=" +
-                       name.text + " after the addresses");
+  return cluster_error(
+      user + " uses " + problem +
+      ", or accept the cluster's results with the option server_functions=" + name.text +
+      " after the addresses. Those can differ without an error" +
+      (name.text == "regexp"
+           ? ". For example, a pattern with PHP's delimiters, such as /a/i, finds nothing"
+           : ""));
 }
 
 Verdict check_schema(const ClusterNames& known, const Names& own) {
