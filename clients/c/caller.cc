@@ -98,8 +98,10 @@ Caller::Ticket Caller::start(Request request) {
   const Callbacks callbacks = shim_callbacks(db_);
   Pending pending{.kind = request.statement.kind,
                   .may_wait_for_writer = may_wait_for_writer(request.statement)};
-  if (callbacks.progress == nullptr &&
-      (callbacks.busy == nullptr || !(pending.may_wait_for_writer || session_->is_in_outage()))) {
+  const bool calls_busy =
+      callbacks.busy != nullptr && (pending.may_wait_for_writer || session_->is_in_outage());
+  request.probes_when_slow = callbacks.busy != nullptr && !calls_busy;
+  if (callbacks.progress == nullptr && !calls_busy) {
     request_ = std::move(request);
     pending_ = std::move(pending);
     return ++last_ticket_;

@@ -7,7 +7,7 @@
 //
 // If a handler is likely to be called, the request runs on a thread of the library, where a jump
 // loses nothing of it. Any other request runs on the program's thread, which is faster. It calls
-// the busy handler only after a failed attempt, and a jump then leaks its memory.
+// the busy handler only once it has met an outage, and a jump then leaks its memory.
 //
 // A busy handler that returns 0 does not end the wait. The request may have a place in the writer's
 // queue, or may have committed, and SQLITE_BUSY would tell the program that it has had no effect.

@@ -45,6 +45,11 @@ void OutageWatch::note_failed_attempt(const std::string& cause) {
   note_failure();
 }
 
+void OutageWatch::note_failed_probe() {
+  has_failed_probe_ = true;
+  outage_.is_on = true;
+}
+
 void OutageWatch::note_failure() {
   if (!failing_since_) failing_since_ = Clock::now();
   awaits_statements_ = is_served_ = false;

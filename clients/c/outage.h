@@ -35,15 +35,18 @@ class OutageWatch {
   void note_response();
   void note_network_error(const std::string& cause);
   void note_failed_attempt(const std::string& cause);
+  // The request has not failed yet, but its OutageProbe has.
+  void note_failed_probe();
   // A statement that `uses_data` needs a quorum, so its success ends an outage.
   void note_end(const Verdict& verdict, bool uses_data);
 
-  [[nodiscard]] bool has_failed() const { return failing_since_.has_value(); }
+  [[nodiscard]] bool has_met_outage() const { return has_failed() || has_failed_probe_; }
   // Returns when warn_if_due() should be called next, or Clock::time_point::max().
   [[nodiscard]] Clock::time_point warning_time() const;
   void warn_if_due();
 
  private:
+  [[nodiscard]] bool has_failed() const { return failing_since_.has_value(); }
   void note_failure();
   void warn_once();
 
@@ -53,6 +56,7 @@ class OutageWatch {
   HostPort probed_;
   std::string network_error_;  // The last one since a node has responded.
   std::string attempt_error_;
+  bool has_failed_probe_ = false;
   bool awaits_statements_ = false;
   bool is_served_ = false;  // The last event was a response, and no failure.
 };

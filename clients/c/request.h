@@ -16,6 +16,7 @@ struct Request {
   bool has_zone_argument = false;
   bool quotes_strings_in_ddl = true;  // SQLITE_DBCONFIG_DQS_DDL
   bool quotes_strings_in_dml = true;  // SQLITE_DBCONFIG_DQS_DML
+  bool probes_when_slow = false;      // Only an outage makes it call the program's busy handler.
 };
 
 struct Response {

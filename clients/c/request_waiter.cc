@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "background.h"
+#include "client/paths/database_paths.h"
 #include "client/socket.h"
 
 namespace lockstep::library {
@@ -18,6 +19,7 @@ namespace {
 
 // A node gets this long to end a statement whose request is abandoned.
 constexpr Duration kAbandonWait = seconds(1);
+const bool is_in_simulation = client::is_under_simulator();
 
 int milliseconds_until(OutageWatch::Clock::time_point time) {
   if (time == OutageWatch::Clock::time_point::max()) return -1;
@@ -29,6 +31,11 @@ int milliseconds_until(OutageWatch::Clock::time_point time) {
 
 RequestWaiter::RequestWaiter(std::mutex& mutex, Outage& outage, BusyCall busy)
     : lock_(mutex, std::defer_lock), watch_(outage), busy_(std::move(busy)), process_(::getpid()) {}
+
+// A request that real time has caused would keep a run of `lockstep-sim test` from repeating.
+void RequestWaiter::probe_when_slow(client::Cluster& cluster) {
+  if (!is_in_simulation) probe_.emplace(cluster);
+}
 
 // A thread that is cancelled in the middle of a request would leave its outcome unknown.
 RequestWaiter::Scope::Scope(RequestWaiter& waiter) : waiter_(waiter) {
@@ -65,8 +72,10 @@ int RequestWaiter::poll(std::span<pollfd> entries, int timeout_ms) {
   const auto end =
       timeout_ms < 0 ? Clock::time_point::max() : Clock::now() + milliseconds(timeout_ms);
   while (true) {
-    const bool calls_busy = busy_ && watch_.has_failed();
+    if (probe_ && !watch_.has_met_outage() && probe_->advance()) watch_.note_failed_probe();
+    const bool calls_busy = busy_ && watch_.has_met_outage();
     auto next = std::min(end, watch_.warning_time());
+    if (probe_ && !watch_.has_met_outage()) next = std::min(next, probe_->due_time());
     if (calls_busy) next = std::min(next, Clock::now() + busy_pause_);
     leave();
     const int found =

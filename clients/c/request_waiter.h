@@ -12,11 +12,13 @@
 #include <csignal>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 
 #include "client/waiter.h"
 #include "outage.h"
+#include "outage_probe.h"
 
 namespace lockstep::library {
 
@@ -42,9 +44,11 @@ class RequestWaiter final : public client::Waiter {
     int cancel_state_ = 0;
   };
 
-  // `busy` may be empty. It is called in every wait after the first failed attempt.
+  // `busy` may be empty. It is called in every wait after the first failed attempt or probe.
   RequestWaiter(std::mutex& mutex, Outage& outage, BusyCall busy);
 
+  // Lets the request notice an outage before its first attempt has failed.
+  void probe_when_slow(client::Cluster& cluster);
   // Has the node end the request, and closes its sockets. The caller is another request that holds
   // the mutex.
   void abandon();
@@ -65,6 +69,7 @@ class RequestWaiter final : public client::Waiter {
 
   std::unique_lock<std::mutex> lock_;
   OutageWatch watch_;
+  std::optional<OutageProbe> probe_;
   const BusyCall busy_;
   Duration busy_pause_ = kBusyInterval;
   const std::thread::id thread_ = std::this_thread::get_id();

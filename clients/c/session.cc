@@ -23,7 +23,8 @@ constexpr char kLeftFromHandler[] =
 }  // namespace
 
 Session::Session(Database& database, bool is_read_only)
-    : outage_(Outage::of(database)),
+    : database_(database),
+      outage_(Outage::of(database)),
       stream_(database.cluster, &database.statements),
       options_{.timeout = database.settings.timeout},
       guard_(database, stream_, options_,
@@ -64,6 +65,7 @@ Session::Finished Session::run(const Request& request, int stop, BusyCall busy) 
   perform(std::move(busy), [&](RequestWaiter& waiter) {
     if (is_broken_) return;
     options_.waiting.stop = stop;
+    if (request.probes_when_slow) waiter.probe_when_slow(database_.cluster);
     Response response = run_checked(request);
     const client::Statement& statement = request.statement;
     waiter.note_end(response.verdict,
@@ -127,7 +129,12 @@ Verdict Session::send_all(std::span<const client::Statement> statements,
   if (outcome) return verdict;
   if (outcome.has_lost_objects) objects_.note_loss();
   const bool is_unknown = outcome.kind == client::Outcome::Kind::unknown;
-  if (is_unknown) warn(outcome.message);
+  // Some programs, such as Bacula, report that a statement has failed without its message.
+  if (outcome.has_lost_objects) {
+    warn("a connection to " + database_.path + " has lost its TEMP objects: " + outcome.message);
+  } else if (is_unknown) {
+    warn(outcome.message);
+  }
   if (verdict.code == SQLITE_BUSY && outcome.met_other_cluster)
     verdict = {SQLITE_CANTOPEN, outcome.message};
   if (stream_.state() == client::Stream::State::open) return verdict;

@@ -75,6 +75,7 @@ class Session {
   State note_state();
   [[nodiscard]] bool is_open() const { return stream_.state() != client::Stream::State::idle; }
 
+  Database& database_;
   Outage& outage_;
   std::mutex mutex_;
   std::shared_ptr<RequestWaiter> waiter_;  // That of the request that has not returned, or null.
