@@ -218,7 +218,8 @@ add_library(lockstep_stream STATIC ${stream_sources} ${path_sources})
 lockstep_batch_by_folder(lockstep_stream)
 target_link_libraries(lockstep_stream PUBLIC lockstep_client Boost::json Threads::Threads)
 # The simulator runs that client with injected bugs.
-add_library(lockstep_stream_sim STATIC EXCLUDE_FROM_ALL ${stream_sources} ${CMAKE_SOURCE_DIR}/src/client/descriptor.cc)
+add_library(lockstep_stream_sim STATIC EXCLUDE_FROM_ALL ${stream_sources} ${CMAKE_SOURCE_DIR}/src/client/descriptor.cc
+            ${CMAKE_SOURCE_DIR}/src/client/confinement.cc)
 lockstep_batch_by_folder(lockstep_stream_sim)
 # lockstep-chaos links both libraries that have this file, so it must be an object of its own in each.
 set_source_files_properties(src/client/descriptor.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)

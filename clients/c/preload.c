@@ -92,7 +92,51 @@ static void refuse_drops(int folder, char* path, const struct stat* marker) {
   write_note(AT_FDCWD, path);
 }
 
-static void explain_once(char* path) {
+// Returns the length of the UTF-8 sequence at the start of `text`, or 0 if that is not valid.
+static size_t decode(const unsigned char* text, uint32_t* code) {
+  static const uint32_t kLeast[] = {0, 0, 0x80, 0x800, 0x10000};
+  *code = text[0];
+  if (*code < 0x80) return 1;
+  if (*code < 0xc0 || *code >= 0xf8) return 0;
+  const size_t length = 2U + (*code >= 0xe0) + (*code >= 0xf0);
+  *code &= 0x7fU >> length;
+  for (size_t i = 1; i < length; ++i) {
+    if ((text[i] & 0xc0) != 0x80) return 0;
+    *code = *code << 6 | (text[i] & 0x3fU);
+  }
+  const bool is_surrogate = *code >= 0xd800 && *code <= 0xdfff;
+  return *code >= kLeast[length] && *code <= 0x10ffff && !is_surrogate ? length : 0;
+}
+
+// These are the characters of is_control() in base/utf8.h.
+static bool is_control(uint32_t code) {
+  return code < 0x20 || (code >= 0x7f && code <= 0x9f) || code == 0x61c || code == 0x200e ||
+         code == 0x200f || (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+}
+
+enum { kEscapeBytesMax = 6 };
+
+// Escapes control characters and invalid UTF-8, and returns the size of the result. `shown` has
+// kEscapeBytesMax bytes for each byte of the path, and one more.
+static size_t make_printable(const char* path, char* shown) {
+  char* end = shown;
+  for (const unsigned char* at = (const unsigned char*)path; *at != '\0';) {
+    uint32_t code = 0;
+    const size_t length = decode(at, &code);
+    if (length == 0) {
+      end += snprintf(end, kEscapeBytesMax + 1, "\\x%02x", *at++);
+    } else if (is_control(code)) {
+      end += snprintf(end, kEscapeBytesMax + 1, "\\u%04x", (uint16_t)code);
+    } else {
+      end = mempcpy(end, at, length);
+    }
+    at += length;
+  }
+  return (size_t)(end - shown);
+}
+
+static void explain_once(const char* path) {
+  static char shown[(kEscapeBytesMax * PATH_MAX) + 1];
   static atomic_flag has_explained = ATOMIC_FLAG_INIT;
   static char before[] = "lockstep: ";
   static char after[] =
@@ -101,7 +145,7 @@ static void explain_once(char* path) {
       "reads, use `lockstep run --allow-copies`\n";
   if (atomic_flag_test_and_set(&has_explained)) return;
   const struct iovec parts[] = {
-      {before, sizeof before - 1}, {path, strlen(path)}, {after, sizeof after - 1}};
+      {before, sizeof before - 1}, {shown, make_printable(path, shown)}, {after, sizeof after - 1}};
   syscall(SYS_writev, STDERR_FILENO, parts, 3);
 }
 

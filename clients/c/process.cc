@@ -3,15 +3,22 @@
 #include <openssl/ssl.h>
 #include <pthread.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
 #include <map>
 #include <optional>
+#include <string_view>
 
+#include "background.h"
+#include "base/utf8.h"
+#include "client/confinement.h"
 #include "client/paths/database_paths.h"
 #include "client/paths/path_directory.h"
 #include "client/platform.h"
+#include "client/resolver.h"
 
 namespace lockstep::library {
 namespace {
@@ -58,6 +65,7 @@ void start_child() {
   if (!process().is_configured) return;
   // The client registers its handlers first, so that its lock is free again in start_child().
   client::system_platform();
+  client::first_surroundings();
   ::pthread_atfork([] { process().mutex.lock(); }, [] { process().mutex.unlock(); }, start_child);
 }
 
@@ -79,6 +87,31 @@ Result<Database*> use_database(const client::DatabasePath& entry, const std::str
   Database& database = databases.try_emplace(entry.path, entry, std::move(options)).first->second;
   database.last_place = place;
   return &database;
+}
+
+// This is done without the process's lock, because it may wait for a name server.
+void prepare_for_chroot(const Database& database) {
+  const BlockedSignals blocked;
+  client::remember_for_chroot(database.settings.hosts);
+}
+
+// preload.c has the same rule.
+std::string printable(std::string_view text) {
+  std::string shown;
+  while (!text.empty()) {
+    const std::string_view sequence = text.substr(0, utf8_length(text, 0));
+    std::array<char, 12> escaped{};
+    if (sequence.empty()) {
+      std::snprintf(escaped.data(), escaped.size(), "\\x%02x", static_cast<unsigned char>(text[0]));
+    } else if (const auto code = code_point_of(sequence); is_control(code)) {
+      std::snprintf(escaped.data(), escaped.size(), "\\u%04x", code);
+    } else {
+      shown += sequence;
+    }
+    shown += escaped.data();
+    text.remove_prefix(std::max<std::size_t>(sequence.size(), 1));
+  }
+  return shown;
 }
 
 }  // namespace
@@ -107,7 +140,9 @@ Result<Database*> find_database(const std::string& path, bool is_read_only) {
     if (!entry.is_file) TRY(client::prepare_directory(entry.place()));
     if (const std::string place = entry.place_of(path); !place.empty()) {
       if (!entry.is_file && place != entry.place()) TRY(client::prepare_directory(place));
-      return use_database(entry, place);
+      TRY_ASSIGN(Database* const database, use_database(entry, place));
+      prepare_for_chroot(*database);
+      return database;
     }
     listed += (listed.empty() ? "" : ", ") + entry.path;
   }
@@ -138,7 +173,7 @@ Status claim_cluster(Database& database) {
 }
 
 void warn(const std::string& text) {
-  std::fprintf(stderr, "lockstep: %s\n", text.c_str());
+  std::fprintf(stderr, "lockstep: %s\n", printable(text).c_str());
 }
 
 }  // namespace lockstep::library

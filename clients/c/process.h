@@ -23,7 +23,7 @@ bool may_write_locally(const char* path) noexcept;
 // Records the cluster's ID. Errc::exists: another path leads to the same cluster.
 Status claim_cluster(Database& database);
 
-// Writes a line to standard error.
+// Writes a line to standard error, with control characters and invalid UTF-8 escaped.
 void warn(const std::string& text);
 
 }  // namespace lockstep::library

@@ -1,6 +1,6 @@
 #include "client/socket.h"
 
-#include <netdb.h>
+#include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
@@ -10,9 +10,10 @@
 #include <cerrno>
 #include <cstring>
 #include <limits>
-#include <memory>
 #include <string>
+#include <vector>
 
+#include "client/resolver.h"
 #include "client/waiter.h"
 
 namespace lockstep::client {
@@ -39,8 +40,9 @@ int poll_through_signals(std::array<pollfd, 2>& entries, Duration silence) {
 }
 
 // Errc::refused: `why` nobody answered there.
-Status connect_one(const Socket& socket, const addrinfo& place, const Patience& patience) {
-  if (::connect(socket.descriptor(), place.ai_addr, place.ai_addrlen) == 0) return {};
+Status connect_one(const Socket& socket, const SocketAddress& place, const Patience& patience) {
+  const auto* const address = reinterpret_cast<const sockaddr*>(&place.bytes);
+  if (::connect(socket.descriptor(), address, place.size) == 0) return {};
   if (errno != EINPROGRESS) return fail(Errc::refused, std::strerror(errno));
   const auto ready = socket.wait(POLLOUT, patience);
   if (!ready) return fail(Errc::refused, ready.error().text);
@@ -82,26 +84,17 @@ bool is_readable(int descriptor) {
 }
 
 Result<Socket> connect_to(const HostPort& address, const Patience& patience) {
-  const std::string name = to_string(address);
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* list = nullptr;
-  const int failed =
-      ::getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &list);
-  if (failed != 0)
-    return fail(Errc::refused, "cannot resolve " + name + ": " + ::gai_strerror(failed));
-  const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> found(list, ::freeaddrinfo);
+  TRY_ASSIGN(const std::vector<SocketAddress> found, resolve(address));
   std::string why = "no address";
   for (const bool v4 : {true, false}) {
-    for (const addrinfo* one = found.get(); one != nullptr; one = one->ai_next) {
-      if ((one->ai_family == AF_INET) != v4) continue;
-      Socket socket(::socket(one->ai_family, one->ai_socktype | SOCK_CLOEXEC | SOCK_NONBLOCK,
-                             one->ai_protocol));
+    for (const SocketAddress& one : found) {
+      if ((one.bytes.ss_family == AF_INET) != v4) continue;
+      Socket socket(::socket(one.bytes.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
       if (socket.descriptor() < 0) {
         why = std::strerror(errno);
         continue;
       }
-      const Status connected = connect_one(socket, *one, patience);
+      const Status connected = connect_one(socket, one, patience);
       if (connected) {
         const int on = 1;
         (void)::setsockopt(socket.descriptor(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
@@ -110,7 +103,7 @@ Result<Socket> connect_to(const HostPort& address, const Patience& patience) {
       why = connected.error().text;
     }
   }
-  return fail(Errc::refused, "cannot connect to " + name + ": " + why);
+  return fail(Errc::refused, "cannot connect to " + to_string(address) + ": " + why);
 }
 
 }  // namespace lockstep::client

@@ -12,6 +12,8 @@
 #include <limits>
 #include <utility>
 
+#include "client/confinement.h"
+
 namespace lockstep::client {
 namespace {
 
@@ -31,6 +33,21 @@ std::string temporary_folder() {
 std::unexpected<Error> cannot_spool(int error) {
   return fail(Errc::no_space, "cannot keep a large result in " + temporary_folder() + ": " +
                                   std::strerror(error) + "; set TMPDIR to a folder with space");
+}
+
+// Returns a file without a name, or -1 with errno. If a chroot or a change of user has hidden the
+// folder, the file is in memory.
+int open_spool_file() {
+  std::string name = temporary_folder() + "/lockstep-rows.XXXXXX";
+  if (const int made = ::mkostemp(name.data(), O_CLOEXEC); made >= 0) {
+    (void)::unlink(name.c_str());
+    return made;
+  }
+  const int error = errno;
+  if (first_surroundings().has_other_root() || first_surroundings().has_other_user())
+    return ::memfd_create("lockstep-rows", MFD_CLOEXEC);
+  errno = error;
+  return -1;
 }
 
 }  // namespace
@@ -88,10 +105,8 @@ void Spool::append(const Row& row) {
 Status Spool::write_block() {
   if (!file_) {
     file_ = std::make_unique<File>();
-    std::string name = temporary_folder() + "/lockstep-rows.XXXXXX";
-    const int made = ::mkostemp(name.data(), O_CLOEXEC);
+    const int made = open_spool_file();
     if (made < 0) return cannot_spool(errno);
-    (void)::unlink(name.c_str());
     file_->descriptor = Descriptor(made);
     void* const pin = ::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE, file_->descriptor.number(), 0);
     if (pin != MAP_FAILED) file_->pin = pin;
