@@ -8,6 +8,7 @@
 #include "client/paths/database_paths.h"
 #include "client/stream/cluster.h"
 #include "client/stream/statement_cache.h"
+#include "marker_memory.h"
 
 namespace lockstep::library {
 
@@ -31,6 +32,7 @@ struct Database {
   std::string last_refusal;        // It has been written to standard error.
   std::string quoting_cluster_id;  // That cluster can turn double-quoted strings off.
   std::shared_ptr<const ClusterNames> names;  // As last read, or null.
+  MarkerMemory marker_memory;
 };
 
 }  // namespace lockstep::library

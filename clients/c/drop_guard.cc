@@ -105,26 +105,27 @@ void DropGuard::after(const client::Statement& statement, bool in_transaction) {
   }
 }
 
-Verdict DropGuard::check(const TableName& name, const Send& send, Verdict refusal) const {
-  if (!name.schema.empty() && name.schema != "main") return {};
+std::expected<bool, Verdict> DropGuard::loses_rows(const TableName& name, const Send& send) const {
+  if (!name.schema.empty() && name.schema != "main") return false;
   if (const auto copy = copied_.find(name.table); copy != copied_.end()) {
     // SQLITE_ERROR means that the target is gone, so there is no copy.
     const Response rows = send(first_row_query(copy->second));
-    if (!rows.verdict.is_ok() && rows.verdict.code != SQLITE_ERROR) return rows.verdict;
-    if (rows.verdict.is_ok() && rows.result.rows.width() != 0) return {};
+    if (!rows.verdict.is_ok() && rows.verdict.code != SQLITE_ERROR)
+      return std::unexpected(rows.verdict);
+    if (rows.verdict.is_ok() && rows.result.rows.width() != 0) return false;
   }
   using Type = client::Value::Type;
   Response found = send(client::Statement(
       kTableSchemaQuery,
       std::array{client::Value{Type::text, name.table}, client::Value{Type::text, name.schema}}));
-  if (!found.verdict.is_ok()) return found.verdict;
+  if (!found.verdict.is_ok()) return std::unexpected(found.verdict);
   client::Row row;
   const Result<bool> exists = found.result.rows.next(row);
-  if (!exists) return {SQLITE_ERROR, exists.error().text};
-  if (!*exists || row.front().bytes == "temp") return {};
+  if (!exists) return std::unexpected(Verdict{SQLITE_ERROR, exists.error().text});
+  if (!*exists || row.front().bytes == "temp") return false;
   const Response rows = send(first_row_query({"main", name.table}));
-  if (!rows.verdict.is_ok()) return rows.verdict;
-  return rows.result.rows.width() == 0 ? Verdict{} : std::move(refusal);
+  if (!rows.verdict.is_ok()) return std::unexpected(rows.verdict);
+  return rows.result.rows.width() != 0;
 }
 
 }  // namespace lockstep::library

@@ -2,6 +2,7 @@
 // connection has one of these objects.
 #pragma once
 
+#include <expected>
 #include <functional>
 #include <map>
 #include <optional>
@@ -16,6 +17,12 @@ struct TableName {
   std::string table;
 };
 
+// Why tables with rows may not be dropped. Both texts continue a sentence of the refusal.
+struct DropRule {
+  std::string reason;
+  std::string remedy;
+};
+
 // Returns nothing unless the statement is a DROP TABLE.
 std::optional<TableName> dropped_table(const client::Statement& statement);
 
@@ -27,9 +34,10 @@ class DropGuard {
   void before(const client::Statement& statement, bool in_transaction);
   void after(const client::Statement& statement, bool in_transaction);
 
-  // Returns `refusal` unless the table is temporary, missing, empty or has just been copied into a
-  // table that has rows.
-  [[nodiscard]] Verdict check(const TableName& name, const Send& send, Verdict refusal) const;
+  // Returns false if the table is temporary, missing, empty or has just been copied into a table
+  // that has rows. An error is that of a query.
+  [[nodiscard]] std::expected<bool, Verdict> loses_rows(const TableName& name,
+                                                        const Send& send) const;
 
  private:
   // Maps the source of each INSERT ... SELECT and CREATE TABLE ... AS to its target. A copy counts

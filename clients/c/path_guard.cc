@@ -3,6 +3,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text/json_string.h"
 #include "base/text/sql_tokens.h"
 #include "process.h"
 
@@ -18,11 +19,22 @@ bool creates_table(const client::Statement& statement) {
   return is_one_of(first, {"create"}) && is_one_of(next_token(sql), {"table", "view", "virtual"});
 }
 
+std::string refusal_of_drop(const std::string& table, const DropRule& rule, bool in_transaction) {
+  return "DROP TABLE is refused, because the table " + json_string(table) + " has rows, and " +
+         rule.reason +
+         (in_transaction
+              ? ". The transaction has failed, and none of its statements take effect"
+              : ". The earlier statements have taken effect, so check the indexes, triggers and "
+                "views. A migration that has no transaction, as in Laravel, repeats them when it "
+                "runs again, so undo them first") +
+         ". If the table should be dropped, " + rule.remedy;
+}
+
 }  // namespace
 
 PathGuard::PathGuard(Database& database, const client::Stream& stream,
-                     const client::CallOptions& options, Send send)
-    : database_(database), stream_(stream), send_(std::move(send)) {
+                     const client::CallOptions& options, Send send, FailTransaction fail)
+    : database_(database), stream_(stream), send_(std::move(send)), fail_(std::move(fail)) {
   if (database.entry.is_file) watch_.emplace(database, options);
 }
 
@@ -33,10 +45,10 @@ Response PathGuard::run(const client::Statement& statement,
   if (kind != Kind::toggle && kind != Kind::begin_deferred && kind != Kind::rollback &&
       kind != Kind::commit)
     if (Verdict checked = check_cluster(); !checked.is_ok()) return {std::move(checked)};
-  if (!watch_) return proceed();
+  if (!watch_ && !database_.settings.keeps_tables) return proceed();
   drops_.before(statement, in_transaction());
   if (kind != Kind::toggle && kind != Kind::rollback && kind != Kind::rollback_to)
-    if (Verdict checked = check_marker(statement); !checked.is_ok()) return {std::move(checked)};
+    if (Verdict checked = check_statement(statement); !checked.is_ok()) return {std::move(checked)};
   if (database_.settings.is_disposable)
     if (auto handled = view_deletion_.run(statement, send_)) return *std::move(handled);
   Response response = proceed();
@@ -44,14 +56,30 @@ Response PathGuard::run(const client::Statement& statement,
   return response;
 }
 
-Verdict PathGuard::check_marker(const client::Statement& statement) {
-  Verdict verdict = watch_->check(in_transaction(), creates_table(statement));
+Verdict PathGuard::check_statement(const client::Statement& statement) {
+  if (watch_)
+    if (Verdict checked = watch_->check(in_transaction(), creates_table(statement));
+        !checked.is_ok())
+      return checked;
   const std::optional<TableName> dropped = dropped_table(statement);
-  if (!verdict.is_ok() || !dropped) return verdict;
-  const Verdict refusal = watch_->refusal_of_drop(dropped->table);
-  if (refusal.is_ok()) return {};
-  verdict = drops_.check(*dropped, send_, refusal);
-  return verdict.message == refusal.message ? announced(database_, refusal) : verdict;
+  return dropped ? check_drop(*dropped) : Verdict{};
+}
+
+Verdict PathGuard::check_drop(const TableName& name) {
+  std::optional<DropRule> rule = watch_ ? watch_->rule_against_drops() : std::nullopt;
+  // Both remedies come in one message, because each further attempt may repeat statements.
+  if (database_.settings.keeps_tables)
+    rule = DropRule{database_.path + " has the option keep_tables",
+                    (rule ? rule->remedy + ". Then " : "") +
+                        "run the migration as a separate step without that option"};
+  if (!rule) return {};
+  const auto loses_rows = drops_.loses_rows(name, send_);
+  if (!loses_rows) return loses_rows.error();
+  if (!*loses_rows) return {};
+  const std::string refusal = refusal_of_drop(name.table, *rule, in_transaction());
+  // A script that ignores the error would otherwise commit its migration without the drop.
+  if (in_transaction()) fail_(refusal);
+  return announced(database_, cluster_error(refusal));
 }
 
 bool PathGuard::in_transaction() const {

@@ -27,8 +27,10 @@ Session::Session(Database& database, bool is_read_only)
       outage_(Outage::of(database)),
       stream_(database.cluster, &database.statements),
       options_{.timeout = database.settings.timeout},
-      guard_(database, stream_, options_,
-             [this](const client::Statement& statement) { return send(statement); }),
+      guard_(
+          database, stream_, options_,
+          [this](const client::Statement& statement) { return send(statement); },
+          [this](std::string cause) { fail_transaction(std::move(cause)); }),
       quoting_(database, stream_, std::bind_front(&Session::send_all, this)),
       names_(database, stream_, std::bind_front(&Session::send_all, this),
              [this](std::string cause) { fail_transaction(std::move(cause)); }) {

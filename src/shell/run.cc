@@ -33,7 +33,8 @@ usage: %s run --file PATH=ADDRESSES [--local PATTERN] [--allow-copies] -- COMMAN
 With --file, PATH is a small marker file that appears once the cluster has tables.
 ADDRESSES is HOST:PORT,HOST:PORT...[?OPTION=VALUE&...], and its hosts default to $LOCKSTEP_URLS.
 The options are user, tls, ca_file, cert_file, key_file, timeout, node_timeout, prefer_first,
-foreign_keys, server_functions, ignore_authorizer and disposable. With the last, deleting PATH drops
+foreign_keys, server_functions, ignore_authorizer, keep_tables and disposable. keep_tables refuses to
+drop a table that has rows; use it for everything but migrations. With disposable, deleting PATH drops
 all tables. The user's password is $LOCKSTEP_PASSWORD.
 The exit code is the command's, 2 for a wrong setting, or 126 or 127 if the command cannot be run.
 )";

@@ -3,6 +3,7 @@
 A script starts in an empty folder, with a cluster that has three notes or no table. It sees:
   $RUN, $DISPOSABLE, $COPIES   `lockstep run --file ... --`, plain or with that option
   $DIRECTORY                   the same with --database
+  $KEEP, $KEEP_DIRECTORY       $RUN and $DIRECTORY with the option keep_tables
   $VARIABLES, $PRELOADED       only the variables, without or with the preloaded library
   $MARKER                      the installed copy of the marker
   sql TEXT, count, set-up      commands; the last drops the table and creates it again
@@ -90,6 +91,12 @@ SCRIPTS = [
     Script("$VARIABLES count; rm .app.db.lockstep; $VARIABLES set-up", notes=0),
     Script("cp $MARKER app.db; $VARIABLES set-up", notes=0),
     Script(f"{MISLED} sql 'DELETE FROM notes; DROP TABLE notes'", notes=NO_TABLE),
+    # The option keep_tables refuses a DROP TABLE that loses rows, without any sign of a mistake.
+    Script("$KEEP sh -ec '[ $(stat -c %s app.db) -gt 9999 ] || set-up'", "the option keep_tables"),
+    Script("$KEEP_DIRECTORY sh -ec '[ -f app.db ] || set-up'", "as in Laravel, repeats them"),
+    Script("$KEEP set-up || $RUN set-up", notes=0),
+    Script("$VARIABLES count; $KEEP set-up", ".app.db.lockstep. Then run the migration"),
+    on_empty("$KEEP sh -ec 'set-up; set-up'"),
     # Only the option disposable lets a deletion empty the cluster.
     Script("$DISPOSABLE count; $DISPOSABLE count"),
     Script("$DISPOSABLE sh -ec 'rm app.db; sql \"CREATE TABLE notes (body)\"'", notes=0),
@@ -128,9 +135,11 @@ def variables_for(prefix: Path, folder: Path, addresses: str) -> dict[str, str]:
     """`prefix` holds bin/lockstep and lib/lockstep, and the script runs in `folder`."""
     run, libraries = f"{prefix}/bin/lockstep run", prefix / "lib/lockstep"
     only = f"env LD_LIBRARY_PATH={libraries} LOCKSTEP_FILES={folder}/app.db={addresses}"
+    before_option = f"app.db={addresses}{'&' if '?' in addresses else '?'}"
     return {"RUN": f"{run} --file app.db={addresses} --",
-            "DISPOSABLE": f"{run} --file app.db={addresses}{'&' if '?' in addresses else '?'}"
-                          "disposable --",
+            "DISPOSABLE": f"{run} --file {before_option}disposable --",
+            "KEEP": f"{run} --file {before_option}keep_tables --",
+            "KEEP_DIRECTORY": f"{run} --database {before_option}keep_tables --",
             "COPIES": f"{run} --file app.db={addresses} --allow-copies --",
             "DIRECTORY": f"{run} --database app.db={addresses} --",
             "VARIABLES": only, "PRELOADED": f"{only} LD_PRELOAD={libraries}/liblockstep-preload.so",

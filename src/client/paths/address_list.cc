@@ -79,6 +79,7 @@ struct AddressListParser {
     if (name == "foreign_keys" || name == "fk") return read_switch(setting, list.foreign_keys);
     if (name == "ignore_authorizer") return read_switch(setting, list.ignores_authorizer);
     if (name == "disposable") return read_switch(setting, list.is_disposable);
+    if (name == "keep_tables") return read_switch(setting, list.keeps_tables);
     if (name == "prefer_first") return read_switch(setting, list.prefers_first);
     if (name == "timeout") return read_timeout(value, list.timeout);
     if (name == "node_timeout") return read_timeout(value, list.node_timeout);
@@ -90,11 +91,10 @@ struct AddressListParser {
     }
     std::string* const file = file_named(name);
     if (file == nullptr && name != "user" && name != "server_functions")
-      return fail(
-          Errc::invalid,
-          "is unknown. The options are user, tls, ca_file, cert_file, key_file, timeout, "
-          "node_timeout, prefer_first, foreign_keys, server_functions, ignore_authorizer and "
-          "disposable");
+      return fail(Errc::invalid,
+                  "is unknown. The options are user, tls, ca_file, cert_file, key_file, timeout, "
+                  "node_timeout, prefer_first, foreign_keys, server_functions, ignore_authorizer, "
+                  "keep_tables and disposable");
     if (value.empty()) return fail(Errc::invalid, "needs a value");
     if (name == "user") return set_user(value);
     if (file != nullptr) {
@@ -180,6 +180,10 @@ Result<AddressList> parse_address_list(std::string_view text) {
     return fail(Errc::invalid, "the addresses ask for TLS, but also have http:// or tls=off");
   if (list.cert_file.empty() && !list.key_file.empty())
     return fail(Errc::invalid, "the option key_file needs cert_file");
+  if (list.keeps_tables && list.is_disposable)
+    return fail(Errc::invalid,
+                "the options keep_tables and disposable cannot be combined. Use keep_tables for "
+                "data that must stay, and disposable only for a test database");
   return list;
 }
 

@@ -24,6 +24,7 @@ struct AddressList {
   bool foreign_keys = false;
   bool ignores_authorizer = false;
   bool is_disposable = false;
+  bool keeps_tables = false;
   bool prefers_first = false;
   std::set<std::string> server_functions;  // In lower case.
 };

@@ -82,9 +82,10 @@ bool is_same_version(const struct stat& a, const struct stat& b) {
 }
 
 std::unexpected<Error> cannot_access(const std::string& verb, const std::string& path) {
+  const Errc code = errno == EACCES ? Errc::refused : Errc::io;
   const std::string cause = std::strerror(errno);
-  return fail(Errc::io, "cannot " + verb + ' ' + path + ": " + cause +
-                            ". Check the permissions of that file and its folder");
+  return fail(code, "cannot " + verb + ' ' + path + ": " + cause +
+                        ". Check the permissions of that file and its folder");
 }
 
 std::unexpected<Error> cannot_write_marker(const std::string& path) {
@@ -139,6 +140,10 @@ Result<bool> Marker::is_present() {
                                 " is not Lockstep's marker, and the cluster would hide its data. "
                                 "Putting a file there restores nothing. " +
                                 kHowToLoadFile);
+}
+
+bool Marker::is_write_protected() const {
+  return ::faccessat(AT_FDCWD, path_.c_str(), W_OK, AT_EACCESS) != 0 && errno == EACCES;
 }
 
 bool Marker::has_note() const {

@@ -25,9 +25,13 @@ class Marker {
   explicit Marker(std::string path);
 
   [[nodiscard]] const std::string& path() const { return path_; }
-  // Returns false if PATH is missing or empty. Errc::exists: something else is there. While PATH is
-  // unchanged, a repeated call costs one stat().
+  [[nodiscard]] const std::string& note_path() const { return note_; }
+  // Returns false if PATH is missing or empty. Errc::exists: something else is there.
+  // Errc::refused: this user may not examine it. While PATH is unchanged, a repeated call costs one
+  // stat().
   Result<bool> is_present();
+  // PATH exists, and the effective user may not write it.
+  [[nodiscard]] bool is_write_protected() const;
   [[nodiscard]] bool has_note() const;
   // Returns the file that refuses DROP TABLE, or "".
   [[nodiscard]] std::string note_against_drops() const;
