@@ -70,6 +70,14 @@ bool is_cut_off(const Result<client::Answer>& attempt) {
          client::outcome_of(*attempt).effect == Effect::unknown;
 }
 
+std::unexpected<Error> results_cut_off() {
+  return std::unexpected(
+      Error{.code = Errc::exists,
+            .text = "the transaction has run, but a proxy cuts off every request for its results. "
+                    "It has committed unless a statement failed, so check the data",
+            .reason = kResultsCutOff});
+}
+
 class KeyedRequest {
  public:
   KeyedRequest(Session& session, const client::Request& request, client::Cluster* cluster,
@@ -106,8 +114,7 @@ class KeyedRequest {
       if (next == Next::again && backoff.wait(session_.stop)) continue;
       // The next request of a script then fails at once if no node can be reached.
       session_.keys.reset();
-      if (is_key_stored_ && cut_offs_ > kCutOffAttemptsMax)
-        return fail(Errc::exists, std::string(kResultsCutOff));
+      if (is_key_stored_ && cut_offs_ > kCutOffAttemptsMax) return results_cut_off();
       if (doubt_) return std::unexpected(*std::move(doubt_));
       if (key_.empty())
         return fail(Errc::refused,

@@ -7,8 +7,8 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 
+#include "base/outcome.h"
 #include "base/result.h"
 #include "client/http.h"
 
@@ -33,11 +33,13 @@ enum class OnProxyLimit : std::uint8_t {
   give_up,  // It fails with kStoppedByProxy, unless an attempt has run. The caller can send less.
 };
 inline constexpr Errc kStoppedByProxy = Errc::timeout;
-// The text of Errc::exists if an attempt has run, and a proxy cuts off each request for its
-// results.
-inline constexpr std::string_view kResultsCutOff =
-    "the transaction has run, but a proxy cuts off every request for its results. It has committed "
-    "unless a statement failed, so check the data";
+// The reason of Errc::exists if an attempt has run, and a proxy cuts off each request for its
+// results. A node never gives this reason on rqlite's endpoints.
+inline constexpr Reason kResultsCutOff = Reason::fault;
+
+[[nodiscard]] inline bool are_results_cut_off(const Error& error) {
+  return error.code == Errc::exists && error.reason == kResultsCutOff;
+}
 
 // Returns the complete response that holds for all attempts, which may be a failure. Errc::unknown:
 // the write may or may not take effect. Errc::exists: it has run, and its results are missing.

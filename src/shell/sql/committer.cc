@@ -154,7 +154,7 @@ Committer::Attempt Committer::try_out(KeptResults& results, bool& is_passed) {
     is_passed = sent && !request.has_shown_failed();
     if (sent || request.has_required_failed()) return Attempt::gave_way;
     // The trial has had no effect, and the real request would be cut off too.
-    if (sent.error().text == kResultsCutOff)
+    if (are_results_cut_off(sent.error()))
       return report({kStoppedByProxy, "no node has responded to the request"});
     const Errc code = sent.error().code;
     if (code == Errc::exists && trials < kTrialsMax) continue;
@@ -257,7 +257,7 @@ Committer::Attempt Committer::report(Error error) {
   is_stopped_by_proxy_ = error.code == kStoppedByProxy;
   if ((is_stopped_by_proxy_ || error.reason == Reason::too_large) && !is_last_attempt_)
     return Attempt::gave_way;
-  if (error.code == Errc::exists && error.text != kResultsCutOff)
+  if (error.code == Errc::exists && !are_results_cut_off(error))
     error.text =
         "the transaction has run, but its response was lost, and exceeds the 1 MiB that can be "
         "sent again. It has committed unless a statement failed, so check the data";
