@@ -134,6 +134,16 @@ TEST(Commands, settings_are_shown_and_set) {
   }
 }
 
+TEST(Commands, the_usual_first_lines_of_a_script_for_sqlite3_are_accepted) {
+  ShellWorld world(node_with_files());
+  EXPECT_EQ(world.run(".timeout 30000\n.bail on\n.echo off\n.header off\n.headers\n"), "off\n");
+  EXPECT_EQ(world.errors, "");
+  EXPECT_EQ(world.session.settings.timeout, Settings().timeout);
+  EXPECT_FALSE(world.session.settings.has_timeout);
+  world.run(".echo on");
+  EXPECT_EQ(world.errors, "Error: this shell cannot echo its input; use .print instead\n");
+}
+
 TEST(Commands, files_that_read_each_other_end) {
   ShellWorld world(node_with_files());
   const std::string path = world.folder.file("loop");

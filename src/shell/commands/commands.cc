@@ -72,6 +72,18 @@ Status set_null(Shell& shell, const Arguments& arguments) {
   return {};
 }
 
+// In sqlite3 this sets the busy timeout. A write always waits for its turn here.
+Status ignore_timeout(Shell&, const Arguments&) {
+  return {};
+}
+
+Status refuse_echo(Shell& shell, const Arguments& arguments) {
+  bool is_on = false;
+  TRY(set_switch(shell, arguments, is_on));
+  if (is_on) return fail(Errc::invalid, "this shell cannot echo its input; use .print instead");
+  return {};
+}
+
 Status print(Shell& shell, const Arguments& arguments) {
   std::string line;
   for (const std::string& each : arguments) line += (line.empty() ? "" : " ") + each;
@@ -170,6 +182,7 @@ constexpr Command kCommands[] = {
      set_member<&Settings::changes>},
     {".consistency", "[LEVEL]",
      "Show or set the read consistency: none, weak, linearizable, strong, auto", 0, 1, set_level},
+    {".echo", "off", "Do nothing, because the input is never echoed", 1, 1, refuse_echo},
     {".exit", "[CODE]", "Exit this program", 0, 1, quit},
     {".forcewrites", "[on|off]", "Show or set whether every statement is sent as a write", 0, 1,
      set_member<&Settings::force_writes>},
@@ -185,6 +198,8 @@ constexpr Command kCommands[] = {
      set_quiet},
     {".quit", "[CODE]", "Exit this program", 0, 1, quit},
     {".show", "", "Show the settings", 0, 0, show},
+    {".timeout", "[MS]", "Do nothing, because a write always waits for other writes", 0, 1,
+     ignore_timeout},
     {".timer", "[on|off]", "Show or set whether statements print their run time", 0, 1,
      set_member<&Settings::timer>},
 };
@@ -224,8 +239,10 @@ Status run_command(Shell& shell, std::string_view line) {
   while (line.ends_with(';')) line = trimmed(line.substr(0, line.size() - 1));
   const std::string_view name = line.substr(0, line.find_first_of(" \t"));
   const std::vector<Command> all = all_commands();
+  // Many scripts for sqlite3 use this abbreviation.
+  const std::string_view full_name = same_word(name, ".header") ? ".headers" : name;
   const auto found =
-      std::ranges::find_if(all, [&](auto& each) { return same_word(name, each.name); });
+      std::ranges::find_if(all, [&](auto& each) { return same_word(full_name, each.name); });
   if (found == all.end())
     return fail(Errc::invalid,
                 "unknown command " + std::string(name) + " (.help lists the commands)");
