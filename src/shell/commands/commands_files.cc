@@ -13,6 +13,7 @@
 #include "shell/commands/shell.h"
 #include "shell/output/progress.h"
 #include "shell/session/import.h"
+#include "shell/session/ready_node.h"
 #include "shell/session/restore.h"
 #include "shell/util/input_file.h"
 #include "shell/util/new_file.h"
@@ -31,6 +32,16 @@ Status check_plain(const Answer& head) {
               "a node of a release after 0.6.0, or omit --plain");
 }
 
+Status download(Session& session, const std::string& target, const client::Receiver& receiver) {
+  const auto attempt = [&] {
+    return session.nodes.ask({.target = target}, session.long_patience(), client::Repeat::never,
+                             receiver);
+  };
+  TRY_ASSIGN(const Answer answer, ask_when_ready(session, attempt));
+  if (answer.status == 200) return {};
+  return fail(Errc::refused, session.refusal(answer, "backup"));
+}
+
 Status backup(Shell& shell, const Arguments& arguments) {
   Session& session = shell.session();
   Arguments files = arguments;
@@ -45,10 +56,7 @@ Status backup(Shell& shell, const Arguments& arguments) {
       progress.add(piece.size());
       return file.write(piece);
     };
-    TRY_ASSIGN(const Answer answer,
-               session.nodes.ask({.target = is_plain ? "/db/backup?plain" : "/db/backup"},
-                                 session.long_patience(), client::Repeat::never, receiver));
-    if (answer.status != 200) return fail(Errc::refused, session.refusal(answer, "backup"));
+    TRY(download(session, is_plain ? "/db/backup?plain" : "/db/backup", receiver));
   }
   TRY(file.complete());
   session.output.write_status("backup file written successfully\n");
@@ -93,10 +101,7 @@ Status dump_into(Session& session, const std::vector<std::string>& tables,
   const client::Receiver receiver = [&](const Answer&, std::string_view piece) {
     return write(piece);
   };
-  TRY_ASSIGN(const Answer answer, session.nodes.ask({.target = target}, session.long_patience(),
-                                                    client::Repeat::never, receiver));
-  if (answer.status == 200) return {};
-  return fail(Errc::refused, session.refusal(answer, "backup"));
+  return download(session, target, receiver);
 }
 
 // Without a file it goes where results go, once it is complete.

@@ -275,7 +275,8 @@ class Import {
 Status find_columns(Session& session, const ImportOptions& options, CsvTable& table) {
   if (options.has_header) return table.read_header(options.csv);
   TRY_ASSIGN(const auto rows, session.rows_of("SELECT name FROM pragma_table_info(" +
-                                              literal(options.table) + ") ORDER BY cid"));
+                                                  literal(options.table) + ") ORDER BY cid",
+                                              {}, IfNotReady::wait));
   std::vector<std::string> columns;
   for (const Json& row : rows)
     if (!row.items.empty()) columns.push_back(row.items[0].text);

@@ -16,7 +16,6 @@
 namespace lockstep::shell {
 namespace {
 
-constexpr Duration kKeyedRetryTime = seconds(30);
 constexpr Duration kKeySupportAgeMax = seconds(60);
 // Using a key up needs the writer, which a cancelled write does not await for longer than this.
 constexpr Duration kCancelTime = seconds(10);
@@ -91,7 +90,7 @@ class KeyedRequest {
   }
 
   Result<client::Answer> run() {
-    client::Backoff backoff(retry_time());
+    client::Backoff backoff(session_.retry_time());
     while (true) {
       if (key_.empty() && sender_) key_ = sender_->make_key().value_or("");
       if (key_.empty()) {
@@ -108,7 +107,7 @@ class KeyedRequest {
       if (next == Next::without_key) return ask_once(request_, "");
       if (may_give_up_ && doubt_ && is_cut_off(last) && ++cut_offs_ == kCutOffAttemptsMax) {
         TRY(give_key_up());
-        backoff = client::Backoff(retry_time());
+        backoff = client::Backoff(session_.retry_time());
       }
       if (is_cancelled()) return cancel();
       if (next == Next::again && backoff.wait(session_.stop)) continue;
@@ -125,12 +124,6 @@ class KeyedRequest {
 
  private:
   enum class Next : std::uint8_t { done, again, without_key, give_up };
-
-  [[nodiscard]] Duration retry_time() const {
-    const Settings& settings = session_.settings;
-    return settings.has_timeout && settings.timeout > Duration{} ? settings.timeout
-                                                                 : kKeyedRetryTime;
-  }
 
   [[nodiscard]] bool is_cancelled() const {
     return doubt_ && sender_ && (sender_->has_timed_out() || session_.is_interrupted());
@@ -178,7 +171,7 @@ class KeyedRequest {
   // response the next attempt gets, or if the write is cancelled. A proxy may have left an attempt
   // running, and then cuts these requests off too while they wait for the writer.
   Status give_key_up() {
-    for (client::Backoff backoff(retry_time()); !is_cancelled();) {
+    for (client::Backoff backoff(session_.retry_time()); !is_cancelled();) {
       const Result<client::Answer> used = use_key_up();
       if (is_success(used)) return fail(kStoppedByProxy, "no node has responded to the request");
       is_key_stored_ = used && used->status == kKeyTaken;

@@ -17,6 +17,7 @@
 #include "base/text/sql_tokens.h"
 #include "base/utf8.h"
 #include "shell/output/progress.h"
+#include "shell/session/ready_node.h"
 #include "shell/session/session.h"
 #include "shell/util/input_file.h"
 #include "shell/util/side_files.h"
@@ -208,7 +209,8 @@ Result<RestoreBody> prepare_body(Session& session, const std::string& path, bool
 Status confirm_replacement(Session& session, const RestoreBody& body) {
   if (body.has_tables) return {};
   const auto tables = session.rows_of(
-      "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*'", "weak");
+      "SELECT 1 FROM sqlite_master WHERE type = 'table' AND name NOT GLOB 'sqlite_*'", "weak",
+      IfNotReady::wait);
   if (tables && tables->empty()) return {};
   session.note("Warning: " + body.path + " has no tables, so restoring it deletes " +
                (tables ? "the " + counted(tables->size(), "table") : "all tables") +
@@ -219,7 +221,7 @@ Status confirm_replacement(Session& session, const RestoreBody& body) {
 }
 
 // Sends the body, followed by `suffix`.
-Result<client::Answer> upload_body(Session& session, const std::string& target,
+Result<client::Answer> upload_once(Session& session, const std::string& target,
                                    const RestoreBody& body, const std::string& suffix) {
   Progress progress("upload", body.bytes);
   std::string chunk;
@@ -241,7 +243,12 @@ Result<client::Answer> upload_body(Session& session, const std::string& target,
     progress.add(chunk.size());
     return std::string_view(chunk);
   };
-  auto answer = session.nodes.ask(request, session.long_patience(), client::Repeat::never);
+  return session.nodes.ask(request, session.long_patience(), client::Repeat::never);
+}
+
+Result<client::Answer> upload_body(Session& session, const std::string& target,
+                                   const RestoreBody& body, const std::string& suffix) {
+  auto answer = ask_when_ready(session, [&] { return upload_once(session, target, body, suffix); });
   if (!answer && answer.error().code == Errc::unknown)
     return fail(Errc::unknown, answer.error().text + "; the restore may or may not take effect");
   if (answer && answer->status != 200)

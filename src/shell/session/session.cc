@@ -8,12 +8,14 @@
 
 #include "base/utf8.h"
 #include "client/answer_outcome.h"
+#include "shell/session/ready_node.h"
 #include "shell/util/input_file.h"
 #include "shell/util/text.h"
 
 namespace lockstep::shell {
 namespace {
 
+constexpr Duration kUsualRetryTime = seconds(30);
 constexpr char kMayTakeEffect[] = "; it may or may not take effect";
 
 // Rows of one statement, kept.
@@ -90,6 +92,10 @@ client::Patience Session::statement_patience() const {
           }};
 }
 
+Duration Session::retry_time() const {
+  return settings.has_timeout && settings.timeout > Duration{} ? settings.timeout : kUsualRetryTime;
+}
+
 void Session::report_error(std::string_view what) {
   report("Error: ", what);
 }
@@ -163,7 +169,10 @@ Status Session::send(const Batch& batch, Results& results) {
   };
   const auto attempt = [&]() -> Result<client::Answer> {
     if (batch.is_keyed) return send_keyed(*this, request, batch.cluster, batch.on_proxy_limit);
-    auto answer = nodes.ask(request, statement_patience(), batch.repeat, receiver);
+    const auto once = [&] {
+      return nodes.ask(request, statement_patience(), batch.repeat, receiver);
+    };
+    auto answer = batch.if_not_ready == IfNotReady::wait ? ask_when_ready(*this, once) : once();
     if (answer || !read) return answer;
     return std::unexpected(without_response(std::move(answer).error(), may_write));
   };
@@ -221,11 +230,13 @@ Error Session::without_response(Error error, bool may_write) const {
   return error;
 }
 
-Result<std::vector<Json>> Session::rows_of(const std::string& sql, const std::string& level) {
+Result<std::vector<Json>> Session::rows_of(const std::string& sql, const std::string& level,
+                                           IfNotReady if_not_ready) {
   Kept kept;
   TRY(send({.path = "/db/query?level=" + (level.empty() ? settings.level : level),
             .statements = {json_string(sql)},
-            .repeat = client::Repeat::safely},
+            .repeat = client::Repeat::safely,
+            .if_not_ready = if_not_ready},
            kept));
   return std::move(kept.rows);
 }

@@ -42,6 +42,9 @@ enum class StreamSupport : std::uint8_t {
   full,
 };
 
+// What a request does if its node is starting or has no leader (ready_node.h).
+enum class IfNotReady : std::uint8_t { fail, wait };
+
 inline constexpr unsigned kUnauthorized = 401;
 
 class Session {
@@ -81,6 +84,8 @@ class Session {
   // For usual answers, and for those that may take as long as they like.
   [[nodiscard]] client::Patience patience() const { return {settings.timeout, stop}; }
   [[nodiscard]] client::Patience long_patience() const { return {Duration{}, stop}; }
+  // How long a request is repeated after its first failure: the time of -t, or 30 s.
+  [[nodiscard]] Duration retry_time() const;
 
   // An answer of status 200, or an Error with what the node says.
   Result<client::Answer> ask(const client::Request& request, client::Repeat repeat,
@@ -113,11 +118,13 @@ class Session {
     bool is_keyed = false;               // See send_keyed(). `results` sees only the last response.
     client::Cluster* cluster = nullptr;  // See send_keyed() for these two.
     OnProxyLimit on_proxy_limit = OnProxyLimit::keep_trying;
+    IfNotReady if_not_ready = IfNotReady::fail;  // A request with a key always waits.
   };
   // A request that fails as a whole has the codes and the reason of failure_of().
   Status send(const Batch& batch, Results& results);
   // Rows of one read, by default at the level of the settings. Errc::invalid: its error.
-  Result<std::vector<Json>> rows_of(const std::string& sql, const std::string& level = {});
+  Result<std::vector<Json>> rows_of(const std::string& sql, const std::string& level = {},
+                                    IfNotReady if_not_ready = IfNotReady::fail);
 
  private:
   void report(const char* kind, std::string_view what);

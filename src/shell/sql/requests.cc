@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/outcome.h"
+#include "shell/session/ready_node.h"
 #include "shell/session/transaction.h"
 #include "shell/sql/framed_request.h"
 #include "shell/sql/shown.h"
@@ -144,7 +145,9 @@ Status commit_as_dump(Session& session, const ScriptTransaction& transaction) {
     text += sql + ';';
   }
   text += "\nCOMMIT;\n";
-  const auto answer = session.nodes.ask(request, session.long_patience(), client::Repeat::never);
+  const auto answer = ask_when_ready(session, [&] {
+    return session.nodes.ask(request, session.long_patience(), client::Repeat::never);
+  });
   if (!answer && answer.error().code == Errc::unknown)
     return fail(Errc::unknown, answer.error().text + "; the dump may or may not take effect");
   TRY(answer);
