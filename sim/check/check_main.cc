@@ -16,6 +16,7 @@
 #include <fmt/ranges.h>
 
 #include "base/flags/command_line.h"
+#include "base/no_memory.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "sim/check/evidence.h"
@@ -332,7 +333,9 @@ int run(int argc, char** argv) {
   int worst = 0;
   const auto severity = [](int exit) { return exit == 3 ? 3 : exit == 1 ? 2 : exit == 2 ? 1 : 0; };
   for (const std::string& file : options.files) {
-    const Report report = judge_file(file, options);
+    Report report;
+    if (!if_there_is_memory([&] { report = judge_file(file, options); }))
+      report = nothing_to_check("out of memory; allow more (ulimit -v), or shorten the history");
     if (severity(report.exit) > severity(worst)) worst = report.exit;
     if (options.json) {
       fmt::print(R"({{"file":{},"verdict":"{}","parse_ms":{:.3f},"check_ms":{:.3f}{})",

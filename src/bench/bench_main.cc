@@ -3,6 +3,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstring>
+#include <new>
 #include <string>
 #include <vector>
 
@@ -77,7 +78,7 @@ bool write_log(const std::string& path, const std::vector<Sample>& log) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   if (lockstep::asks_for_version(argc, argv)) {
     std::fputs(lockstep::version_text("lockstep-bench").c_str(), stdout);
     return 0;
@@ -117,4 +118,10 @@ int main(int argc, char** argv) {
     return 1;
   }
   return measured->errors == 0 ? 0 : 1;
+} catch (const std::bad_alloc&) {
+  std::fputs(
+      "lockstep-bench: out of memory; the requests that were sent may have taken effect. Allow "
+      "more memory (ulimit -v), or make the run smaller\n",
+      stderr);
+  return 1;
 }

@@ -6,11 +6,13 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <new>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/no_memory.h"
 #include "shell/certs.h"
 #include "shell/commands/shell.h"
 #include "shell/options.h"
@@ -48,6 +50,31 @@ void run_texts(Shell& shell, const std::vector<std::string>& texts) {
   shell.runner().finish();
 }
 
+int run_shell(Session& session, const std::vector<std::string>& texts) {
+  Shell shell(session);
+  if (!texts.empty()) {
+    run_texts(shell, texts);
+  } else if (session.settings.interactive) {
+    run_terminal(shell);
+  } else {
+    run_input(shell);
+  }
+  return shell.exit_code();
+}
+
+// The Shell is gone by now, so its memory is free and its open transaction will never commit.
+void report_no_memory(Session& session) {
+  if (const Status written = session.output.release(); !written)
+    session.report_failure(written.error());
+  const std::string effect =
+      session.has_sent_write
+          ? "The current statement, transaction or command may have taken effect, so check the data"
+          : "Nothing was changed by the current statement or transaction";
+  session.report_error("the shell is out of memory, and skips the rest of the input. " + effect +
+                       ". Earlier commits are kept. Allow more memory (ulimit -v), split the "
+                       "transaction, or load a dump with .restore");
+}
+
 int run(const std::string& program, const std::vector<std::string>& arguments) {
   const char* host = std::getenv("RQLITE_HOST");
   auto options = parse_options(program, arguments, host == nullptr ? "" : host);
@@ -67,16 +94,11 @@ int run(const std::string& program, const std::vector<std::string>& arguments) {
   };
   const char* no_colour = std::getenv("NO_COLOR");
   Session session(std::move(options->nodes), settings, no_colour == nullptr || *no_colour == '\0');
-  Shell shell(session);
-  if (!options->execute.empty()) {
-    run_texts(shell, options->execute);
-  } else if (settings.interactive) {
-    run_terminal(shell);
-  } else {
-    run_input(shell);
-  }
+  int exit_code = 1;
+  if (!if_there_is_memory([&] { exit_code = run_shell(session, options->execute); }))
+    report_no_memory(session);
   const Status written = session.output.flush();
-  if (written) return shell.exit_code();
+  if (written) return exit_code;
   std::fprintf(stderr, "%s: %s\n", program.c_str(), harmless_line(written.error().text).c_str());
   return 1;
 }
@@ -97,7 +119,7 @@ int run_in_lockstepd(const std::string& program, char** arguments) {
 
 }  // namespace
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   // Nodes speak UTF-8, whatever the user's locale is.
   (void)std::setlocale(LC_CTYPE, "C.UTF-8");
   const std::string path = argc > 0 ? argv[0] : "lockstep";
@@ -111,4 +133,7 @@ int main(int argc, char** argv) {
   if (!arguments.empty() && arguments[0] == "certs")
     return run_certs(program, std::span(arguments).subspan(1));
   return run(program, arguments);
+} catch (const std::bad_alloc&) {
+  std::fputs("lockstep: out of memory; allow more (ulimit -v)\n", stderr);
+  return 1;
 }

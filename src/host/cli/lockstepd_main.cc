@@ -13,6 +13,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <exception>
+#include <new>
 #include <optional>
 #include <random>
 #include <string>
@@ -215,6 +216,8 @@ int main(int argc, char** argv) {
   prepare_process();
   try {
     return choose({argv + 1, argv + argc});
+  } catch (const std::bad_alloc&) {
+    return fatal("out of memory; the command has not finished. Add memory, or raise ulimit -v");
   } catch (const std::exception& error) {
     return fatal(error.what());
   }

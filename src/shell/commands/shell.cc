@@ -107,6 +107,7 @@ void Shell::run(Source& source, const SplitStatement& statement) {
                   "with .restore --replace FILE.");
   if (may_have_committed) source.has_committed = true;
   session_.place.clear();
+  session_.has_sent_write = false;
 }
 
 void Shell::command(Source& source, std::string_view text) {
@@ -114,6 +115,7 @@ void Shell::command(Source& source, std::string_view text) {
   const Status done = run_command(*this, text);
   if (!done) session_.report_failure(done.error());
   session_.place.clear();
+  session_.has_sent_write = false;
 }
 
 Status Shell::read_file(const std::string& path) {

@@ -248,6 +248,7 @@ Result<client::Answer> upload_once(Session& session, const std::string& target,
 
 Result<client::Answer> upload_body(Session& session, const std::string& target,
                                    const RestoreBody& body, const std::string& suffix) {
+  session.has_sent_write = true;
   auto answer = ask_when_ready(session, [&] { return upload_once(session, target, body, suffix); });
   if (!answer && answer.error().code == Errc::unknown)
     return fail(Errc::unknown, answer.error().text + "; the restore may or may not take effect");

@@ -123,6 +123,7 @@ void Session::note(std::string_view text) {
 
 Result<client::Answer> Session::ask(const client::Request& request, client::Repeat repeat,
                                     const client::Receiver& receiver) {
+  has_sent_write = has_sent_write || request.method != "GET";
   TRY_ASSIGN(client::Answer answer, nodes.ask(request, patience(), repeat, receiver));
   if (answer.status != 200) return fail(Errc::refused, refusal(answer));
   return answer;
@@ -176,6 +177,7 @@ Status Session::send(const Batch& batch, Results& results) {
     if (answer || !read) return answer;
     return std::unexpected(without_response(std::move(answer).error(), may_write));
   };
+  has_sent_write = has_sent_write || may_write;
   auto answer = attempt();
   if (answer && answer->status == kUnauthorized && !batch.narrower_path.empty()) {
     request.target = batch.narrower_path;

@@ -65,6 +65,9 @@ class Session {
   [[nodiscard]] std::uint64_t failures() const { return failures_; }
   // Where the present statement stands in a script, for its errors: " (line 3 of x.sql)".
   std::string place;
+  // The current statement or command has begun to send something that may change the cluster. It
+  // decides what the shell says if it runs out of memory.
+  bool has_sent_write = false;
 
   std::optional<StreamSupport> streams;  // It has no value until a node has been asked.
   std::optional<KeySupport> keys;        // Likewise.

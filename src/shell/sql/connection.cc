@@ -193,6 +193,7 @@ bool Connection::run_now(const client::Statement& statement) {
   client::StatementResult result;
   const auto start = SteadyClock::now();
   Outcome outcome;
+  if (!is_read(statement)) session_.has_sent_write = true;
   // A transaction delivers the rows before it commits, so neither their size nor a lost response
   // can lose them.
   bool is_enclosed = !was_in_transaction && returns_stored_rows(statement);
@@ -248,6 +249,7 @@ Connection::Ran Connection::run(const ScriptTransaction& transaction,
   }
   const client::Counters before = stream_->counters();
   StreamTransaction sent(session_, *stream_, statements, plan, objects_name_time_);
+  if (plan.commits && !transaction.only_reads()) session_.has_sent_write = true;
   Outcome outcome = sent.run(call_options());
   last_request_ = SteadyClock::now();
   note_objects(statements);

@@ -145,6 +145,7 @@ Status commit_as_dump(Session& session, const ScriptTransaction& transaction) {
     text += sql + ';';
   }
   text += "\nCOMMIT;\n";
+  session.has_sent_write = true;
   const auto answer = ask_when_ready(session, [&] {
     return session.nodes.ask(request, session.long_patience(), client::Repeat::never);
   });
