@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "api/http/message.h"
 #include "api/request/audit.h"
 #include "base/time.h"
 #include "sql/limits/memory_budget.h"
@@ -36,6 +37,9 @@ struct HttpOptions {
   // It records refused handshakes, and makes api::Request::client name the client. It may be null,
   // and outlives the server.
   api::Audit* audit = nullptr;
+  // The headers of every response (api::common_headers()), for the refusals that the server makes
+  // before its handler sees a request. It may be null.
+  std::shared_ptr<const api::Headers> common_headers = nullptr;
   Duration idle_timeout = seconds(600);  // Between two requests.
   // For the next byte of a request, or the next 64 KiB of one that has reserved memory.
   Duration send_timeout = seconds(60);

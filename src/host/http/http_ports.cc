@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "host/config/flag_error.h"
 #include "host/os/client_memory.h"
@@ -32,7 +33,7 @@ Result<std::shared_ptr<Credentials>> open_credentials(LogSink& log, const Config
 
 // The longest body is held twice when its request is in work, as what came and as what it says.
 HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget> memory,
-                         std::size_t connections_max, api::Audit* audit) {
+                         std::size_t connections_max, api::Audit* audit, api::Headers common) {
   // The budget does not count small requests, so it bounds the number of connections instead.
   const auto by_memory = std::max<std::size_t>(2 * config.max_memory / kUnreservedBytesMax, 1024);
   const std::uint64_t threads =
@@ -43,7 +44,8 @@ HttpOptions http_options(const Config& config, std::shared_ptr<sql::MemoryBudget
       .connections_max = std::min(connections_max, by_memory),
       .io_threads = static_cast<unsigned>(std::clamp<std::uint64_t>(threads, 1, 64)),
       .offloads_under_load = threads > 0,
-      .audit = audit};
+      .audit = audit,
+      .common_headers = std::make_shared<const api::Headers>(std::move(common))};
   options.body_bytes_max =
       std::min({options.body_bytes_max, config.max_memory / 2, body_bytes_by_limits()});
   return options;
@@ -72,8 +74,9 @@ HttpServer::Handle readiness_alone(HttpServer::Handle handle) {
   return [handle = std::move(handle)](api::Request request, api::Responder responder) {
     const std::string_view target = request.target;
     if (target.substr(0, target.find('?')) != "/readyz")
-      return responder.answer(
-          api::text_response(404, "this port (-http-probe-addr) serves only GET /readyz"));
+      return responder.answer(api::with_outcome(
+          api::text_response(404, "this port (-http-probe-addr) serves only GET /readyz"),
+          {Effect::none}));
     // Its answer goes out without the body.
     if (request.method == "HEAD") request.method = "GET";
     if (request.method != "GET")
@@ -86,7 +89,7 @@ HttpServer::Handle readiness_alone(HttpServer::Handle handle) {
 
 Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, const Config& config,
                                                    std::size_t connections_max, api::Audit* audit,
-                                                   HttpServer::Handle handle) {
+                                                   api::Headers common, HttpServer::Handle handle) {
   std::unique_ptr<HttpPorts> ports(new HttpPorts);
   for (const std::string& warning : {doubt_about_limits(), file_size_limit_warning()})
     if (!warning.empty()) log.write(LogLevel::warning, "node", warning);
@@ -99,7 +102,8 @@ Result<std::unique_ptr<HttpPorts>> HttpPorts::open(Loop& loop, LogSink& log, con
   ports->port_ = socket.port;
   ports->memory_ = config.max_memory;
   ports->api_ = std::make_unique<HttpServer>(
-      loop, log, socket, http_options(config, ports->budget_, connections_max, audit), handle,
+      loop, log, socket,
+      http_options(config, ports->budget_, connections_max, audit, std::move(common)), handle,
       ports->credentials_);
   if (const Status listens = ports->listen_at_socket_file(config);
       !listens && !(listens.error().code == Errc::not_found && is_made_with_data_folder(config)))

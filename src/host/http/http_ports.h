@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "api/http/message.h"
 #include "api/http/process_facts.h"
 #include "host/config/flags.h"
 #include "host/http/http_server.h"
@@ -18,10 +19,10 @@ namespace lockstep::host {
 class HttpPorts {
  public:
   // Blocks. An Error names the file or the address. `loop`, `log` and `audit` (null: none)
-  // outlive it; the log takes lines from any thread.
+  // outlive it; the log takes lines from any thread. `common` has the headers of every response.
   static Result<std::unique_ptr<HttpPorts>> open(Loop& loop, LogSink& log, const Config& config,
                                                  std::size_t connections_max, api::Audit* audit,
-                                                 HttpServer::Handle handle);
+                                                 api::Headers common, HttpServer::Handle handle);
 
   // open() leaves out a Unix socket whose directory is yet to be created with the data directory.
   // Call this once that exists; it does nothing if there is no such socket.

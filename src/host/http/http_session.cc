@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "api/hrana/failure.h"
+#include "api/request/client_options.h"
 #include "api/request/outcome_headers.h"
 #include "api/request/replies.h"
 #include "api/request/routes.h"
@@ -333,15 +334,20 @@ void HttpSession::serve(std::shared_ptr<HttpSession> self, api::Request&& reques
   threads.begin_request(std::move(request), api::Responder(std::move(respond), std::move(outlet)));
 }
 
+// The handler has seen no part of the request, so it has had no effect.
 void HttpSession::refuse(unsigned status, std::string_view text) {
   keep_alive_ = false;
   http_1_0_ = false;
   is_head_ = false;
   lingers_ = true;
   api::Response response =
-      status == 503 ? api::refusal_response(text) : api::text_response(status, text);
+      api::with_outcome(api::text_response(status, text),
+                        {Effect::none, status == 413 ? Reason::too_large : Reason::none});
   if (api::is_hrana(connection_->parser.request()))
     response = api::hrana::in_protocol_form(std::move(response));
+  response.common = clients_->options.common_headers;
+  if (response.common && api::find_header(*response.common, "Access-Control-Allow-Origin"))
+    api::expose_outcome(response);
   connection_->parser.reset();
   answer(std::move(response));
 }

@@ -29,9 +29,10 @@ using boost::system::error_code;
 
 namespace {
 
-// As Go's server says it.
+// The text is that of Go's server.
 constexpr std::string_view kNotHttps =
-    "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n";
+    "HTTP/1.0 400 Bad Request\r\nX-Lockstep-Outcome: none\r\n\r\n"
+    "Client sent an HTTP request to an HTTPS server.\n";
 
 // Closes the socket unless somebody has taken it.
 class OwnSocket {

@@ -165,7 +165,11 @@ Status Server::State::open_ports() {
   const auto handle = [this](api::Request&& request, api::Responder&& responder) {
     supervisor->handle(std::move(request), std::move(responder));
   };
-  TRY_ASSIGN(http, HttpPorts::open(loop, log, config, shares.clients, audit.get(), handle));
+  // These headers do not depend on the advertised addresses, which are not known yet.
+  api::HandlerOptions api_options = host::handler_options(config, {});
+  api_options.access = users.get();
+  TRY_ASSIGN(http, HttpPorts::open(loop, log, config, shares.clients, audit.get(),
+                                   api::common_headers(api_options), handle));
   https = std::make_unique<HttpsClient>(loop, tls::Settings{.cert_file = config.http_cert,
                                                             .key_file = config.http_key,
                                                             .ca_file = config.http_ca_cert});

@@ -235,7 +235,8 @@ TEST_F(HttpsTest, an_old_client_that_is_left_in_the_middle_knows_it) {
 TEST_F(HttpsTest, a_plain_request_is_told_so) {
   serve_https();
   EXPECT_EQ(ask("GET /status HTTP/1.1\r\nHost: a\r\n\r\n"),
-            "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
+            "HTTP/1.0 400 Bad Request\r\nX-Lockstep-Outcome: none\r\n\r\n"
+            "Client sent an HTTP request to an HTTPS server.\n");
   EXPECT_EQ(server_->failed_handshakes(), 1u);
   EXPECT_TRUE(comes_to_log("TLS handshake with 127.0.0.1:"));
   EXPECT_TRUE(requests_.empty());
