@@ -84,8 +84,10 @@ void StepServer::serve(Step step, Terms terms, StepFn done) {
   sweeper_.start();
   const bool is_sign_of_life = !guest.has_run(step);
   if (auto refusal = admit(guest, step, terms.may_write)) {
+    if (refusal->status == StepReply::Status::refused) takeover_.refused(guest.id);
     turn_away(std::move(*refusal));
-    return erase_if_done(guest);
+    erase_if_done(guest);
+    return check_takeover();
   }
   if (!step.commands.empty())
     guest.show(step.commands.front());

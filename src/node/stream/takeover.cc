@@ -20,10 +20,15 @@ void Takeover::heard_leader(const NodeId& leader, TimePoint now) {
 void Takeover::end() {
   began_.reset();
   lists_.clear();
+  refused_.clear();
 }
 
 void Takeover::listed(const NodeId& member, const std::vector<std::uint64_t>& streams) {
   if (is_active()) lists_.insert_or_assign(member, streams);
+}
+
+void Takeover::refused(std::uint64_t stream) {
+  if (is_active()) refused_.insert(stream);
 }
 
 bool Takeover::is_complete(const raft::Core& core, TimePoint now,
@@ -32,9 +37,12 @@ bool Takeover::is_complete(const raft::Core& core, TimePoint now,
   if (now - began >= election_timeout_) return true;
   const bool awaits_contact = now - began < kHeartbeatsForContact() * heartbeat_interval_;
   const bool has_leader_failed = began - last_leader_heard_ >= election_timeout_;
+  const auto is_settled = [&](std::uint64_t stream) {
+    return has_arrived(stream) || refused_.contains(stream);
+  };
   return std::ranges::all_of(core.membership().members, [&](const raft::Member& member) {
     const auto list = lists_.find(member.id);
-    if (list != lists_.end()) return std::ranges::all_of(list->second, has_arrived);
+    if (list != lists_.end()) return std::ranges::all_of(list->second, is_settled);
     if (member.id == self_ || core.last_contact(member.id)) return false;
     return !awaits_contact || (has_leader_failed && member.id == last_leader_);
   });

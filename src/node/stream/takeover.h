@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include "base/ids.h"
@@ -28,6 +29,9 @@ class Takeover {
   [[nodiscard]] bool is_active() const { return began_.has_value(); }
   // A member has listed its streams that need the leader.
   void listed(const NodeId& member, const std::vector<std::uint64_t>& streams);
+  // The user of this stream may not write. It is not awaited, although the leader keeps nothing of
+  // its step, and a list may still name it.
+  void refused(std::uint64_t stream);
   // `has_arrived` says whether a step of that stream has. Precondition: is_active().
   [[nodiscard]] bool is_complete(const raft::Core& core, TimePoint now,
                                  const std::function<bool(std::uint64_t)>& has_arrived) const;
@@ -40,6 +44,7 @@ class Takeover {
   TimePoint last_leader_heard_;
   std::optional<TimePoint> began_;
   std::map<NodeId, std::vector<std::uint64_t>> lists_;
+  std::set<std::uint64_t> refused_;  // It grows for at most one election timeout.
 };
 
 }  // namespace lockstep::node

@@ -43,7 +43,7 @@ void OwnedStream::begin_request(StreamRequest request) {
   if (transaction_.is_autocommit()) is_relayed_ = request.is_relayed;
   request_.emplace(Request{.given = std::move(request), .started = services_.now()});
   // PRAGMAs may precede the claim's first step, and a new leader must wait for it meanwhile.
-  if (has_unsent_claim() && services_.listing.set(id_, true)) services_.listing.report();
+  if (lists_claim() && services_.listing.set(id_, true)) services_.listing.report();
 }
 
 void OwnedStream::submit(Step::Kind kind, std::string command, StatementFn done,
@@ -191,7 +191,7 @@ void OwnedStream::finish_request() {
 }
 
 void OwnedStream::leave_request() {
-  const bool had_claim = has_unsent_claim();
+  const bool had_claim = lists_claim();
   request_.reset();
   if (had_claim) release_leader();
   idle_since_ = services_.now();
@@ -253,7 +253,7 @@ void OwnedStream::release_snapshot() {
 
 bool OwnedStream::needs_leader() const {
   return work_ == Work::step || has_written() ||
-         ((state_.has_connection || has_unsent_claim()) && !closed_);
+         ((state_.has_connection || lists_claim()) && !closed_);
 }
 
 // Tells the leader at once if the stream no longer needs it.

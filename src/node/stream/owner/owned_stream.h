@@ -142,6 +142,9 @@ class OwnedStream {
   [[nodiscard]] bool has_key() const { return request_ && request_->given.key; }
   [[nodiscard]] bool has_written() const { return record_ && record_->has_written(); }
   [[nodiscard]] bool has_unsent_claim() const { return request_ && request_->given.claim; }
+  // A new leader holds back all writes for a listed claim, so only a user who may write gets that.
+  // If only the leader's users file lets the user write, the claim is sent without being awaited.
+  [[nodiscard]] bool lists_claim() const { return has_unsent_claim() && request_->given.may_write; }
   [[nodiscard]] bool needs_leader() const;
 
   void dispatch();
