@@ -38,6 +38,12 @@ jobs:
       - name: Build and test
         run: |
           git config --global --add safe.directory "$PWD"
-          dockerd >/tmp/dockerd.log 2>&1 &
-          timeout 60 bash -c 'until docker info >/dev/null 2>&1; do sleep 1; done'
+          # The runner mounts its own daemon's socket at the default path. DOCKER_HOST is not set under `env`,
+          # because the runner's command that starts this step could get it too.
+          export DOCKER_HOST=unix:///run/lockstep-docker.sock
+          dockerd --host "$DOCKER_HOST" >"$RUNNER_TEMP/dockerd.log" 2>&1 &
+          timeout 60 bash -c 'until docker info >/dev/null 2>&1; do sleep 1; done' || {
+            cat "$RUNNER_TEMP/dockerd.log"
+            exit 1
+          }
           ci/test --release
