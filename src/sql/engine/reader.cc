@@ -55,6 +55,17 @@ std::unexpected<Error> not_short() {
   return fail(Errc::not_short, "not short");
 }
 
+bool asks_for_restart(const Error& error) {
+  return error.code == Errc::not_short || error.code == Errc::preempted;
+}
+
+CommandResult all_timed_out(const wire::Command& command) {
+  CommandResult result;
+  for (const wire::Statement& each : command.statements)
+    if (!each.sql.empty()) result.statements.push_back(read_error(kQueryTimeout));
+  return result;
+}
+
 // What cannot tell whether it is in a transaction, nor begin or end one.
 bool is_single_select(const wire::Command& command) {
   if (command.kind == wire::CommandKind::backup || command.statements.size() != 1) return false;
@@ -124,6 +135,12 @@ Result<CommandResult> ConnectionReader::run(std::string_view bytes, const Asker&
   const Status done = read_statements(*command, found);
   connection_->meter().draw_on(nullptr);
   if (!shares) TRY(end_transaction());
+  // Work that nothing interrupts, such as expanding views, can use up the whole timeout in the
+  // short pool. A restart would only do that work again.
+  if (!done && asks_for_restart(done.error()) && interruption_.is_late()) {
+    if (asker.stream != nullptr) asker.stream->begin();
+    return all_timed_out(*command);
+  }
   TRY(done);
   return std::move(found.result);
 }

@@ -75,6 +75,23 @@ TEST_F(WithExtension, a_read_that_outgrows_the_short_pool_gets_its_memory) {
   EXPECT_EQ(probe().refusals, 0);
 }
 
+TEST_F(WithExtension, a_read_whose_time_is_up_does_not_start_again_in_the_long_pool) {
+  const std::string query = command({"SELECT allocate(3000000)"},
+                                    {.kind = wire::CommandKind::query, .timeout = seconds(2)});
+  Duration passed = seconds(1);
+  probe().before_allocating = [&] {
+    rig().reader->tell_time(TimePoint{});
+    rig().reader->tell_time(TimePoint{} + passed);
+  };
+  const auto in_time = rig().reader->query(query, {.trial_steps = 3'000});
+  ASSERT_FALSE(in_time);
+  EXPECT_EQ(in_time.error().code, Errc::not_short);
+  passed = seconds(3);
+  const auto late = rig().reader->query(query, {.trial_steps = 3'000});
+  ASSERT_TRUE(late);
+  EXPECT_EQ(show(*late), "?!query timeout");
+}
+
 TEST_F(WithExtension, a_preempted_read_gets_its_memory) {
   probe().before_allocating = [this] { rig().reader->put_off(); };
   EXPECT_EQ(failure_of("SELECT allocate(3000000)"), Errc::preempted);
