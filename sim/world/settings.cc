@@ -25,7 +25,7 @@ void PlanSettings::add_cluster(Swarm& s) {
         s.safety = 2 * Duration(value);
       });
   all_.back().is_duration = true;
-  time("stranger_search_max", s.node.stranger_search_max);
+  time("unknown_peer_search_max", s.node.unknown_peer_search_max);
   weight("second_cluster", s.weight_of(Fault::trade_address));
   weight("full_disks", s.weight_of(Fault::full_disk));
   for (const Feature& feature : all_features())

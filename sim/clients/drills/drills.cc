@@ -64,7 +64,8 @@ Swarm draw_sweep_swarm(std::uint64_t seed) {
   Swarm swarm = draw_drill_or_seed_swarm(seed);
   // In production a restarted member falls quiet after 15 s, which is longer than most of its lives
   // here. The other seeds keep it asking for 200 s.
-  if (Rng(seed).derive("stranger search").chance(7, 8)) swarm.node.stranger_search_max = seconds(3);
+  if (Rng(seed).derive("stranger search").chance(7, 8))
+    swarm.node.unknown_peer_search_max = seconds(3);
   return swarm;
 }
 

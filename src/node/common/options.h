@@ -56,7 +56,7 @@ struct NodeOptions {
   // A restarted member asks the nodes of `join` for their cluster for as long as a new node tries
   // to join, but at most for this long. Only the simulator sets it, whose new nodes try for
   // minutes.
-  Duration stranger_search_max = Duration::max();
+  Duration unknown_peer_search_max = Duration::max();
   // How long one that founded a cluster alone may turn out to have its place in another.
   Duration sure_after = std::chrono::hours(24);
   // The cluster versions that this node supports. Only the simulator sets another range.

@@ -223,7 +223,7 @@ void Joiner::look_for_strangers() {
   }
   // Others may belong to this cluster and answer, and one of them not.
   const Duration search = std::min<Duration>(options_.join_interval * options_.join_attempts,
-                                             options_.stranger_search_max);
+                                             options_.unknown_peer_search_max);
   looks_for_strangers_ = now - began_ <= search || !rivals().empty();
   if (!looks_for_strangers_ && answers_ == 0 && foreign_because_.empty())
     env_.log.write(LogLevel::warning, "join",
