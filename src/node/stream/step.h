@@ -119,8 +119,12 @@ using StepFn = std::move_only_function<void(StepReply)>;
 
 // About how much memory a statement takes in a record.
 [[nodiscard]] std::size_t recorded_bytes(const Blob& command, std::size_t keys = 0);
-// Appends the statements of a step that is done, and returns their recorded_bytes().
-std::size_t add_to_record(sql::TransactionRecord& record, const Step& step, const StepReply& reply);
+// What a statement counts towards StreamOptions::recorded_bytes_max: the bytes of its SQL and of
+// each argument, but at least 8 for each. Clients count alike (docs/reference/limits.md).
+[[nodiscard]] std::size_t counted_size(const Blob& command, std::size_t keys = 0);
+// Appends the statements of a step that is done, and returns the sum of `measure` over them.
+std::size_t add_to_record(sql::TransactionRecord& record, const Step& step, const StepReply& reply,
+                          std::size_t (&measure)(const Blob&, std::size_t));
 
 [[nodiscard]] std::string command_for(std::string_view sql);
 [[nodiscard]] std::string_view sql_of(const Blob& command);

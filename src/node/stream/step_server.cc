@@ -185,7 +185,7 @@ void StepServer::adopt(Guest& guest, Step& step) {
     transaction.since = env_.clock.now() - milliseconds(std::min(step.age_ms, kStepAgeMsMax));
   }
   for (const sql::RecordedStatement& statement : transaction.record.statements) {
-    transaction.bytes += recorded_bytes(statement.command, statement.keys.size());
+    transaction.bytes += counted_size(statement.command, statement.keys.size());
     keep_highest(transaction.highest, statement.keys);
   }
 }

@@ -21,7 +21,7 @@ struct StepServer::Claim {
 struct StepServer::Transaction {
   sql::TransactionRecord record;  // Without statements once it can never be repeated.
   sql::Repeatable repeatable = sql::Repeatable::freely;
-  std::size_t bytes = 0;            // Of the record.
+  std::size_t bytes = 0;            // The counted_size() of the record.
   std::uint64_t cost = 0;           // Of repeating it, as far as that is known.
   sql::GeneratedKeys highest = {};  // Its highest generated rowid in each table.
   // No write has run without regard for them. Only then are they reserved, and supplied to a

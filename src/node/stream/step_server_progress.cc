@@ -190,7 +190,11 @@ void StepServer::record(Guest& guest, const sql::StreamProgress& progress, StepR
   transaction.reads_valid_at = reply.seen;
   if (!reply.details.empty() || !progress.rows.empty()) transaction.rows = progress.rows;
   if (transaction.times_valid_at) transaction.times_valid_at = reply.seen;
-  if (transaction.can_repeat()) transaction.bytes += add_to_record(transaction.record, step, reply);
+  // A locking transaction generates its keys anew in a repeat, so they need no room in its record.
+  if (!transaction.keeps_keys())
+    for (StepReply::Details& details : reply.details) details.keys = sql::GeneratedKeys();
+  if (transaction.can_repeat())
+    transaction.bytes += add_to_record(transaction.record, step, reply, counted_size);
   if (holds_writer && transaction.bytes > options_.recorded_bytes_max)
     transaction.repeatable = sql::Repeatable::never;
   reply.is_recorded = transaction.can_repeat();

@@ -78,7 +78,7 @@ bool StepServer::can_suspend(const Guest& guest) const {
   if (!transaction.can_repeat() || !transaction.in_transaction) return false;
   std::size_t bytes = transaction.bytes;
   if (guest.running)
-    for (const Blob& command : guest.running->step.commands) bytes += recorded_bytes(command);
+    for (const Blob& command : guest.running->step.commands) bytes += counted_size(command);
   return bytes <= options_.recorded_bytes_max;
 }
 

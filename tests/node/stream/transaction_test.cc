@@ -130,7 +130,7 @@ TEST_F(Transaction, reading_a_pragma_conflicts_only_if_the_database_has_changed_
 }
 
 TEST_F(Transaction, one_that_read_too_much_can_write_only_if_nothing_has_changed) {
-  begin_streams({.recorded_bytes_max = 10});
+  begin_streams({.recorded_bytes_max = 7});
   const auto id = open();
   EXPECT_EQ(run_all(id, {"BEGIN", "SELECT 1", "DELETE FROM t WHERE k=1", "COMMIT"}),
             "ok | 1 | ok | ok");

@@ -18,7 +18,8 @@ constexpr Tunable<unsigned> kStepFailuresMin{"step_attempts_min", 3};
 StreamError unrepeatable_error(const std::string& cause) {
   return {StreamError::Kind::aborted,
           "the transaction was rolled back because " + cause +
-              ", and it is too large or cannot be repeated; run it again"};
+              ", and it is too large or cannot be repeated; run it again. The limit for a "
+              "transaction that must survive a failover is 1 MiB of SQL and arguments"};
 }
 
 // A commit stands even if the stream no longer wanted it.

@@ -14,7 +14,8 @@ void RecordMemory::resize(std::size_t before, std::size_t after) {
 void StreamRecord::add_read(sql::RecordedStatement read, std::size_t bytes_max) {
   CHECK(!has_written());
   const std::size_t bytes = recorded_bytes(read.command);
-  if (!is_complete_ || bytes_ + bytes > bytes_max ||
+  size_of_reads_ += counted_size(read.command);
+  if (!is_complete_ || size_of_reads_ > bytes_max ||
       memory_.bytes() + bytes > RecordMemory::kBytesMax())
     return give_up();
   transaction_.statements.push_back(std::move(read));
@@ -36,7 +37,7 @@ void StreamRecord::add_step(const Step& step, const StepReply& reply, Term term,
   term_ = term;
   reserved_in_ = reply.keys_are_reserved ? term : Term{};
   if (!is_complete_ || !reply.is_recorded) return give_up();
-  grow(add_to_record(transaction_, step, reply));
+  grow(add_to_record(transaction_, step, reply, recorded_bytes));
 }
 
 void StreamRecord::describe_in(Step& step, TimePoint now) const {

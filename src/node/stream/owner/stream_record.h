@@ -58,6 +58,7 @@ class StreamRecord {
   RecordMemory& memory_;
   sql::TransactionRecord transaction_;
   std::size_t bytes_ = 0;
+  std::size_t size_of_reads_ = 0;  // Their counted_size().
   bool is_complete_ = true;
   LogIndex seen_;
   std::uint64_t last_step_ = 0;
