@@ -58,7 +58,7 @@ void Session::take_over(RequestWaiter& waiting) {
   waiting.abandon();
   std::string cause = kLeftFromHandler;
   if (may_commit_) cause += ". Its commit may or may not have taken effect";
-  if (transaction_.is_live()) transaction_.fail(std::move(cause), may_commit_);
+  if (transaction_.is_live()) transaction_.fail(std::move(cause));
   stream_.abandon();
 }
 
@@ -92,14 +92,10 @@ Response Session::run_checked(const Request& request) {
     if (Response begun = run_guarded({*savepoint}); !begun.verdict.is_ok()) return begun;
     transaction_.note_savepoint_sent();
   }
-  std::optional<Response> response =
-      objects_.intercept(statement, [this](const client::Statement& query) { return send(query); });
-  if (!response) response = run_guarded(request);
-  if (response->verdict.is_ok()) {
-    objects_.note_success(statement);
-    transaction_.note_success(statement, is_open());
-  }
-  return *std::move(response);
+  // The guard would take a lost TEMP table for the main table of that name.
+  Response response = stream_.drops_lost_object(statement) ? send(statement) : run_guarded(request);
+  if (response.verdict.is_ok()) transaction_.note_success(statement, is_open());
+  return response;
 }
 
 Response Session::run_guarded(const Request& request) {
@@ -129,7 +125,6 @@ Verdict Session::send_all(std::span<const client::Statement> statements,
   const client::Outcome outcome = stream_.run(statements, receiver, options_);
   Verdict verdict = verdict_of(outcome, was_live);
   if (outcome) return verdict;
-  if (outcome.has_lost_objects) objects_.note_loss();
   const bool is_unknown = outcome.kind == client::Outcome::Kind::unknown;
   // Some programs, such as Bacula, report that a statement has failed without its message.
   if (outcome.has_lost_objects) {
@@ -144,13 +139,13 @@ Verdict Session::send_all(std::span<const client::Statement> statements,
   if (was_live && outcome.code == client::Code::sqlite_constraint) {
     transaction_.note_rollback();
   } else if (was_live || is_open()) {
-    fail_transaction(is_unknown ? verdict.message : outcome.message, is_unknown);
+    fail_transaction(is_unknown ? verdict.message : outcome.message);
   }
   return verdict;
 }
 
-void Session::fail_transaction(std::string cause, bool may_have_committed) {
-  if (transaction_.is_live()) transaction_.fail(std::move(cause), may_have_committed);
+void Session::fail_transaction(std::string cause) {
+  if (transaction_.is_live()) transaction_.fail(std::move(cause));
   stream_.rollback();
 }
 

@@ -22,7 +22,6 @@
 #include "quoting.h"
 #include "request.h"
 #include "request_waiter.h"
-#include "temp_objects.h"
 #include "transaction.h"
 
 namespace lockstep::library {
@@ -71,7 +70,7 @@ class Session {
   Response send(const client::Statement& statement);
   Verdict send_all(std::span<const client::Statement> statements,
                    const client::Stream::Receiver& receiver);
-  void fail_transaction(std::string cause, bool may_have_committed = false);
+  void fail_transaction(std::string cause);
   State note_state();
   [[nodiscard]] bool is_open() const { return stream_.state() != client::Stream::State::idle; }
 
@@ -84,8 +83,7 @@ class Session {
   PathGuard guard_;
   Quoting quoting_;
   NameGuard names_;
-  TempObjects objects_;
-  Transaction transaction_{objects_};
+  Transaction transaction_;
   bool may_commit_ = false;  // The current or last statement could end its transaction.
   bool is_broken_ = false;   // An exception has left the stream in an unknown state.
   int access_ = SQLITE_TXN_NONE;

@@ -3,7 +3,7 @@
 #include <string_view>
 #include <utility>
 
-#include "sql_words.h"
+#include "client/stream/sql_words.h"
 
 namespace lockstep::library {
 namespace {
@@ -13,7 +13,7 @@ using ControlKind = client::Statement::Kind;
 // The name is the last word of SAVEPOINT, RELEASE and ROLLBACK TO.
 std::string savepoint_name(const client::Statement& statement) {
   constexpr std::size_t kWordsMax = 8;
-  return words_of(statement.sql, kWordsMax).back();
+  return client::words_of(statement.sql, kWordsMax).back();
 }
 
 bool is_begin(const client::Statement& statement) {
@@ -94,40 +94,23 @@ void Transaction::note_success(const client::Statement& statement, bool is_open)
   if (statement.kind == ControlKind::savepoint) return push(statement);
   const std::optional<std::size_t> level = level_of(statement);
   if (!level) return;
-  if (statement.kind == ControlKind::rollback_to) objects_.restore(levels_[*level].objects);
   levels_.resize(statement.kind == ControlKind::rollback_to ? *level + 1 : *level);
 }
 
-void Transaction::note_rollback() {
-  if (is_live() && !levels_.empty()) objects_.restore(levels_.front().objects);
-  end();
-}
-
-void Transaction::fail(std::string cause, bool may_have_committed) {
+void Transaction::fail(std::string cause) {
   // A program that waits while it reads these words would repeat the refused statement for ever.
   constexpr std::string_view kLocked = "database is locked";
   if (const std::size_t at = cause.find(kLocked); at != std::string::npos)
     cause.replace(at, kLocked.size(), "a conflict");
   cause_ = std::move(cause);
-  if (is_live() && !levels_.empty()) {
-    if (may_have_committed) {
-      objects_.merge(levels_.front().objects);
-    } else {
-      objects_.restore(levels_.front().objects);
-    }
-  }
-  for (Level& level : levels_) {
-    level.objects = objects_.list();
-    level.is_rolled_back = false;
-  }
+  for (Level& level : levels_) level.is_rolled_back = false;
   phase_ = Phase::failed;
 }
 
 void Transaction::push(const client::Statement& statement) {
   levels_.push_back({statement.kind == ControlKind::savepoint
                          ? std::optional(savepoint_name(statement))
-                         : std::nullopt,
-                     objects_.list()});
+                         : std::nullopt});
 }
 
 void Transaction::end() {

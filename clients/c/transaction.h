@@ -13,15 +13,11 @@
 #include <vector>
 
 #include "request.h"
-#include "temp_objects.h"
 
 namespace lockstep::library {
 
 class Transaction {
  public:
-  // A rollback also restores `objects`, which outlive this.
-  explicit Transaction(TempObjects& objects) : objects_(objects) {}
-
   // Returns the verdict for a statement that must not be sent.
   std::optional<Verdict> intercept(const client::Statement& statement);
   // After ROLLBACK TO has undone a failed transaction, the cluster has none. This returns the
@@ -32,8 +28,8 @@ class Transaction {
   // `is_open` describes the stream after the statement.
   void note_success(const client::Statement& statement, bool is_open);
   // SQLite has rolled the transaction back, as the program's conflict clause has asked.
-  void note_rollback();
-  void fail(std::string cause, bool may_have_committed);
+  void note_rollback() { end(); }
+  void fail(std::string cause);
 
   [[nodiscard]] bool is_open() const { return phase_ != Phase::none; }
   [[nodiscard]] bool is_live() const { return phase_ == Phase::live; }
@@ -43,7 +39,6 @@ class Transaction {
   enum class Phase : std::uint8_t { none, live, failed, undone };
   struct Level {
     std::optional<std::string> savepoint;  // A BEGIN has none.
-    TempObjects::List objects;             // Those at its start.
     bool is_rolled_back = false;
   };
 
@@ -53,7 +48,6 @@ class Transaction {
   void push(const client::Statement& statement);
   void end();
 
-  TempObjects& objects_;
   Phase phase_ = Phase::none;
   std::vector<Level> levels_;
   std::string opening_sql_;

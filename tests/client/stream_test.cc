@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <optional>
 #include <string>
 
@@ -85,6 +86,34 @@ TEST_F(StreamTest, compile_error_on_a_new_stream_keeps_changes) {
   EXPECT_EQ(stream.run(Statement("UPDATE missing SET id = 1")).code.text(), "SQLITE_ERROR");
   EXPECT_EQ(stream.counters().changes, 5);
   EXPECT_TRUE(stream.run(Statement("SELECT changes()")).message.contains("was lost"));
+}
+
+TEST_F(StreamTest, first_read_fetches_an_index_only_if_its_key_is_refused) {
+  Answer expired = refusal(500, "OUTCOME_UNKNOWN");
+  expired.headers.emplace_back("x-lockstep-reason", "key-expired");
+  node.responses = {expired, success("0")};
+  EXPECT_TRUE(stream.run(Statement("SELECT total_changes()")));
+  std::string keys;
+  for (const ScriptedNode::Received& each : node.received)
+    for (const auto& [name, value] : each.request.headers)
+      if (name == "Idempotency-Key") keys += value.substr(0, value.rfind('.')) + ' ';
+  EXPECT_EQ(keys, "lockstep-after.0 lockstep-after.1 ");
+}
+
+TEST(Record, arguments_count_by_their_bytes_and_descriptions_do_not_count) {
+  // It counts as 16 + 8 + 600 + 400 bytes, and has far more in JSON.
+  const Statement row(
+      "VALUES (?, ?, ?)",
+      std::array{Value{Value::Type::integer, "1"}, Value{Value::Type::text, std::string(600, '\n')},
+                 Value{Value::Type::blob, std::string(400, 'b')}});
+  const Statement description = Statement::describing(row.sql);
+  Record record({});
+  for (int i = 0; i < 1024; ++i) {
+    ASSERT_TRUE(record.add(std::array{&description}, {}, 0, 0));
+    ASSERT_TRUE(record.add(std::array{&row}, {}, 0, 0));
+  }
+  EXPECT_FALSE(record.add(std::array{&row}, {}, 0, 0));
+  EXPECT_TRUE(record.is_too_large());
 }
 
 }  // namespace THIS_FILE

@@ -62,6 +62,10 @@ ClientNetwork::Mishap ClientNetwork::draw_mishap(const api::Request& request) {
     if (rng_.chance(mishaps_per_100_, 50)) loses_rollbacks_until_ = world_.now() + milliseconds(20);
     if (world_.now() < loses_rollbacks_until_) return lost_request;
   }
+  // That transaction shows a wrong counter only if it is repeated.
+  if (has_faults() && request.body.contains("DROP VIEW gen_last") &&
+      rng_.chance(mishaps_per_100_, 30))
+    return lost_response;
   const bool has_key =
       std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
   if (!has_faults() || !rng_.chance(mishaps_per_100_, has_key ? 50 : 100)) return none;

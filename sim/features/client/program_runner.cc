@@ -16,6 +16,7 @@ ProgramRunner::ProgramRunner(World& world, SimulatedPlatform& platform, client::
     : world_(world),
       program_(program),
       rng_(rng),
+      hidden_counters_(rng.derive("hidden counters")),
       sql_(generated::shared_sql(world)),
       watch_(world),
       caller_(world, cluster, watch_, program, timeout, rng.derive("calls")),
@@ -75,6 +76,7 @@ void ProgramRunner::run_any_program() {
   } else {
     run_transaction();
   }
+  if (!connection_.is_new() && hidden_counters_.chance(1, 10)) run_with_hidden_counter();
   // These show whether the connection's state has survived the program.
   if (connection_.is_new()) return;
   if (rng_.chance(1, 5)) connection_.run({sql_.counters()});
@@ -136,6 +138,23 @@ void ProgramRunner::run_read_transaction() {
     all.push_back(rng_.chance(1, 2) ? hrana::Statement{.sql = RandomSql::dump()} : sql_.query());
   all.push_back({hrana::Role::commit, "COMMIT"});
   send_transaction(std::move(all));
+}
+
+// The transaction stores a rowid from before it, which neither its text nor its results show. A
+// connection with TEMP objects is never repeated, and one that has lost the value would store 0.
+void ProgramRunner::run_with_hidden_counter() {
+  using hrana::Role;
+  if (connection_.has_object()) return;
+  connection_.run({{Role::write, "REPLACE INTO gen_extra(id, a) VALUES(2, 2)"}});
+  if (!connection_.run({{.sql = "SELECT last_insert_rowid()"}})) return;
+  connection_.run_transaction(
+      {{Role::begin, "BEGIN"},
+       {Role::write, "CREATE VIEW gen_last AS SELECT last_insert_rowid() AS id"},
+       {Role::write, "REPLACE INTO gen_extra(id, a) SELECT 1, id FROM gen_last"},
+       {Role::write, "DROP VIEW gen_last"},
+       {Role::commit, "COMMIT"}},
+      {.hides_counter = true});
+  connection_.run({{.sql = "SELECT id, a FROM gen_extra ORDER BY id"}});
 }
 
 // The library sends one statement at a time, and so does the shell unless it runs a script.

@@ -29,11 +29,13 @@ class ProgramRunner final : public generated::Runner {
   void change_object();
   void run_transaction();
   void run_read_transaction();
+  void run_with_hidden_counter();
   void send_transaction(generated::StatementList statements);
 
   World& world_;
   const Program program_;
   Rng rng_;
+  Rng hidden_counters_;
   generated::ClientSql& sql_;
   CallWatch watch_;
   Caller caller_;

@@ -130,7 +130,7 @@ void RecordedConnection::note_state(Unit& unit, const Told& told) {
   if (!sql_.has_exact_change_counts()) step.seen->counters.resize(1);
 }
 
-void RecordedConnection::run(StatementList statements) {
+bool RecordedConnection::run(StatementList statements) {
   const std::size_t first = units_.size();
   total_at_start_ = caller_.stream().counters().total_changes;
   for (hrana::Statement& each : statements) {
@@ -156,6 +156,7 @@ void RecordedConnection::run(StatementList statements) {
     unit.acknowledged = world_.now();
   }
   if (statements.size() == 1) note_state(units_[first], told);
+  return told.is_ok();
 }
 
 void RecordedConnection::describe(const hrana::Statement& statement) {
@@ -201,6 +202,10 @@ void RecordedConnection::run_transaction(StatementList statements, const Transac
   }
   for (bool goes_on = true; goes_on && !rest.empty();) {
     pause(style.keeps_alive);
+    // A client takes no counters to the cluster that has replaced its own.
+    if (style.hides_counter &&
+        (world_.raft_oracle().allows_recovery() || world_.seen(Sign::recovered) > 0))
+      break;
     // The statement after BEGIN takes the snapshot. An earlier description is a read of its own.
     if (unit.steps.size() <= 1) unit.oldest = committed();
     const bool is_sql = rest.front().role == Role::read || rest.front().role == Role::write;

@@ -21,8 +21,9 @@ class RecordedConnection {
     std::size_t batch_max = 1;  // Statements in one call.
     bool begins_later = false;
     bool wants_fixed_time = false;
-    bool describes = false;    // Some statements are prepared before they run.
-    bool keeps_alive = false;  // In pauses.
+    bool describes = false;      // Some statements are prepared before they run.
+    bool keeps_alive = false;    // In pauses.
+    bool hides_counter = false;  // It calls last_insert_rowid() where the client cannot see that.
   };
 
   // The references outlive it.
@@ -40,8 +41,8 @@ class RecordedConnection {
   // The statements are PRAGMAs, or create a TEMP object named gen_temp.
   void set(const generated::StatementList& settings);
   void drop_object();
-  // Runs the statements with one call, in autocommit mode.
-  void run(generated::StatementList statements);
+  // Runs the statements with one call, in autocommit mode. Returns whether all have succeeded.
+  bool run(generated::StatementList statements);
   void describe(const hrana::Statement& statement);
   // The list begins and ends a transaction. The program goes on after an error of SQLite.
   void run_transaction(generated::StatementList statements, const TransactionStyle& style);

@@ -27,3 +27,5 @@
 {"client_runs_lost_counter",
  "the client runs SQL that calls last_insert_rowid() on a stream that has lost the value"},
 {"client_repeat_counts_twice", "total_changes counts both runs of a transaction that was repeated"},
+{"client_repeat_loses_counters",
+ "the client repeats a transaction on a stream whose last_insert_rowid() is 0"},

@@ -182,10 +182,17 @@ Reply Call::send(const Pipeline& request) {
 }
 
 Reply Call::read(const Pipeline& request) {
-  const std::string key = cluster_.make_key(cluster_id);
+  // Most reads store no key, so a newer index is fetched only if the old one has been refused.
+  bool has_old_index = cluster_.has_stale_index(cluster_id);
+  std::string key = cluster_.make_key(cluster_id);
   bool may_have_run = false;
   while (true) {
     Reply reply = attempt(request, key, Mode::read);
+    if (reply.reason == kKeyExpired && !may_have_run && std::exchange(has_old_index, false)) {
+      if (std::optional<Reply> failure = refresh_index()) return *std::move(failure);
+      key = cluster_.make_key(cluster_id);
+      continue;
+    }
     if (reply.reason == kKeyExpired) {
       is_in_doubt = may_have_run;
       return {may_have_run ? reply.code : Code::stream_expired, reply.message};
@@ -205,13 +212,21 @@ Reply Call::read(const Pipeline& request) {
   }
 }
 
-Reply Call::commit(const Pipeline& request, bool in_transaction) {
-  is_shielded_ = in_transaction;
-  while (!in_transaction && cluster_.has_stale_index(cluster_id)) {
+// Returns the error if no node has responded in time.
+std::optional<Reply> Call::refresh_index() {
+  while (cluster_.has_stale_index(cluster_id)) {
     const Reply reply = attempt_briefly(Pipeline(std::nullopt, {}, true));
     if (!reply.is_unsettled()) break;
-    if (cluster_.has_stale_index(cluster_id) && !wait()) return {Code::unavailable, reply.message};
+    if (cluster_.has_stale_index(cluster_id) && !wait())
+      return Reply(Code::unavailable, reply.message);
   }
+  return std::nullopt;
+}
+
+Reply Call::commit(const Pipeline& request, bool in_transaction) {
+  is_shielded_ = in_transaction;
+  if (!in_transaction)
+    if (std::optional<Reply> failure = refresh_index()) return *std::move(failure);
   const std::string key = cluster_.make_key(cluster_id);
   bool may_have_run = false;
   std::optional<Reply> fenced;  // The error after which use_up() had no certain outcome.

@@ -82,6 +82,7 @@ class Call {
   Reply reply_of(const NetworkError& error, Mode mode);
   bool claim_early();
   bool try_claim(const Reply& reply);
+  std::optional<Reply> refresh_index();
   Reply use_up(const std::string& key);
   Reply settle(const Pipeline& request, const std::string& key, const Reply& last);
   Settled use_up_or_fetch(const Pipeline& request, const std::string& key, const Reply& last);

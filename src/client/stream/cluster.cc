@@ -225,8 +225,9 @@ std::string Cluster::make_key(const std::string& cluster_id) const {
   std::string key = hex_of(bits[0]) + hex_of(bits[1]);
   const SharedLock lock(platform_);
   const NotedIndex* const noted = noted_index(cluster_id);
-  if (noted == nullptr || !noted->highest || LOCKSTEP_BUG(client_key_undated)) return key;
-  return "lockstep-after." + std::to_string(*noted->highest) + '.' + key;
+  if ((noted != nullptr && !noted->highest) || LOCKSTEP_BUG(client_key_undated)) return key;
+  // Before any response, only index 0 is known to precede the key.
+  return "lockstep-after." + std::to_string(noted != nullptr ? *noted->highest : 0) + '.' + key;
 }
 
 }  // namespace lockstep::client

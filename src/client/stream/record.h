@@ -24,7 +24,8 @@ class Record {
     std::uint64_t digest = 0;
   };
 
-  // The connection before the transaction's first request.
+  // The connection before the transaction's first request. Its baton holds the PRAGMAs and the
+  // counters, and works on every node.
   struct Start {
     std::optional<std::string> baton;
     Pragmas pragmas;
@@ -38,11 +39,15 @@ class Record {
   // PRAGMAs before the transaction. `rowid` is the last inserted rowid before the request.
   bool add(std::span<const Statement* const> sent, const Reply& reply, std::size_t skipped,
            std::int64_t rowid);
+  // The baton of the start is of no use, so a repeat must begin without it.
+  void forget_baton();
   // The server has answered a request of the transaction.
   void note_activity(TimePoint now) { active_at_ = now; }
 
   // The server may have forgotten whether the transaction timed out or was cancelled.
   [[nodiscard]] bool is_stale(TimePoint now) const;
+  // Its SQL and arguments exceed the limit (docs/reference/limits.md).
+  [[nodiscard]] bool is_too_large() const;
   // No result would show that another transaction has had the lock meanwhile.
   [[nodiscard]] bool has_only_locked() const;
   [[nodiscard]] const std::vector<Entry>& entries() const { return entries_; }
@@ -51,10 +56,15 @@ class Record {
   [[nodiscard]] const std::string& ticket() const { return ticket_; }
 
  private:
+  void count(const Statement& statement);
+
   Start start_;
   std::string ticket_;
   std::vector<Entry> entries_;
-  std::size_t bytes_ = 0;
+  // At first this counts the JSON, which is cheap and never too little.
+  std::size_t size_ = 0;
+  bool has_exact_size_ = false;
+  std::size_t described_bytes_ = 0;
   TimePoint active_at_;
 };
 

@@ -14,9 +14,6 @@ namespace {
 // with an idempotency key.
 constexpr std::size_t kBatchStatementsMax = 2000;
 constexpr std::size_t kBatchBytesMax = 4U << 20U;
-constexpr char kAnyObjectQuery[] =
-    "SELECT 1 FROM sqlite_temp_master WHERE name NOT GLOB 'sqlite_*' UNION "
-    "SELECT 1 FROM pragma_database_list WHERE name NOT IN ('main', 'temp')";
 
 // Explains an error that does not depend on the statement.
 Outcome without_effect(const Reply& reply, const Call& call) {
@@ -71,7 +68,9 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
     // After the commit, the stream may be gone and unable to tell.
     const bool ends_objects = first.kind == Statement::Kind::commit && transaction_.is_open() &&
                               has_dropped_all_objects(options);
+    const bool was_idle = state() == State::idle;
     std::optional<Outcome> local = run_locally(first);
+    if (!local) local = guard_lost_objects(first, options);
     if ((!local || (state() == State::failed && LOCKSTEP_BUG(failed_transaction_prepares))) &&
         recall(first, receiver, options)) {
       ++done;
@@ -79,6 +78,7 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
     }
     if (local) {
       outcome = *std::move(local);
+      note_objects({&first, outcome ? 1U : 0U}, was_idle);
       if (outcome && receiver) receiver({});
       if (outcome) ++done;
       continue;
@@ -87,6 +87,7 @@ Outcome Stream::run(std::span<const Statement> statements, const Receiver& recei
     const std::size_t size = batch_size(statements.subspan(done), options);
     Batch batch{statements.subspan(done, size), receiver};
     outcome = run_batch(batch, options);
+    note_objects(statements.subspan(done, size - batch.rest.size()), was_idle || outcome);
     done += size - batch.rest.size();
     if (outcome && ends_objects) objects_ = Objects::none;
     // SQLite ignores foreign_keys inside a transaction.
@@ -123,6 +124,8 @@ std::size_t Stream::batch_size(std::span<const Statement> statements,
     bytes += each.size();
     if ((each.runs_alone && !is_nested) || bytes > bytes_max || each.sql.contains('\0')) break;
     if (opens_snapshot && each.kind != read) break;
+    // Only the first statement has been checked against the lost objects.
+    if (temp_objects_.has_lost() && (!each.changes_rows || each.sql != statements[0].sql)) break;
     ++size;
   }
   return std::max<std::size_t>(size, 1);
@@ -149,6 +152,7 @@ std::optional<Outcome> Stream::run_locally(const Statement& statement) {
   if (const Outcome* const failure = transaction_.failure()) refusal = *failure;
   const bool commits = statement.kind == Kind::commit;
   if (statement.kind == Kind::rollback || (commits && !transaction_.is_open())) {
+    if (commits && !refusal) temp_objects_.commit();
     rollback();
     return commits && refusal ? refusal : Outcome{};
   }
@@ -178,7 +182,10 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
     transaction_.drop_record();
 
   Call call(cluster_, options, server_.cluster_id);
+  temp_objects_.set_commit_in_doubt(batch.commits);
+  const bool is_too_large = transaction_.is_too_large();
   const Reply reply = exchange(batch, call);
+  temp_objects_.set_commit_in_doubt(call.is_unknown || reply.code == Code::already_committed);
   if (reply.is_ok()) return {};
   if (ends_snapshot && reply.is_transient()) {
     rollback();
@@ -189,6 +196,9 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
   Outcome outcome = outcome_of(reply, call);
   outcome.is_from_sqlite =
       outcome.kind == Outcome::Kind::error && reply.has_run && reply.code.is_sqlite();
+  if (is_too_large && reply.is_stream_lost && outcome.kind == Outcome::Kind::no_effect)
+    outcome.message +=
+        ". The client could not repeat the transaction, because its SQL and arguments exceed 1 MiB";
   outcome.met_silence = call.met_silence;
   outcome.met_other_cluster = call.met_other_cluster;
   if (outcome.kind != Outcome::Kind::error) {
@@ -215,25 +225,6 @@ Outcome Stream::outcome_of(const Reply& reply, const Call& call) {
     return {error, reply.code,
             "the statement committed, but its result was lost: " + reply.message};
   return {error, reply.code, reply.message, reply.extended_code};
-}
-
-void Stream::report_lost_objects(Outcome& outcome) {
-  if (objects_ != Objects::lost) return;
-  objects_ = Objects::none;
-  outcome.has_lost_objects = true;
-  outcome.message +=
-      ". The connection lost its TEMP objects and attached databases; create them again";
-}
-
-// A connection that has dropped its last TEMP object can fail over again.
-bool Stream::has_dropped_all_objects(const CallOptions& options) {
-  if (!std::exchange(may_have_dropped_objects_, false) || !holds_objects()) return false;
-  bool has_none = false;
-  const Outcome asked = run(
-      Statement(kAnyObjectQuery),
-      [&](StatementResult&& result) { has_none = result.rows.width() == 0; }, options);
-  if (asked.has_lost_objects) objects_ = Objects::lost;
-  return has_none;
 }
 
 void Stream::check_process() {
@@ -270,6 +261,7 @@ void Stream::rollback() {
   may_have_dropped_objects_ |= server_.in_transaction;
   end_on_server(false);
   transaction_.reset();
+  temp_objects_.roll_back();
   check_invariants();
 }
 
@@ -289,6 +281,7 @@ void Stream::close(Pragmas pragmas) {
   pragmas_ = std::move(pragmas);
   replace();
   objects_ = Objects::none;
+  temp_objects_ = {};
   check_invariants();
 }
 

@@ -4,7 +4,8 @@
 // A server stream that is lost is replaced by a new one with the same PRAGMAs, on which the open
 // transaction is repeated. If a node does not respond, that repeat is first tried as a claim
 // (docs/reference/claims.md). A transaction that is lost for good refuses statements until it is
-// ended, so that its rest never commits by itself. No write commits twice.
+// ended, so that its rest never commits by itself. No write commits twice. Statements that would
+// miss a lost TEMP object are refused (temp_objects.h).
 //
 // Calls block, and print nothing. One thread at a time may use a Stream. After fork(), an open
 // transaction stays the parent's.
@@ -21,6 +22,7 @@
 #include "client/stream/counter_state.h"
 #include "client/stream/outcome.h"
 #include "client/stream/statement_cache.h"
+#include "client/stream/temp_objects.h"
 #include "client/stream/transaction_state.h"
 
 namespace lockstep::client {
@@ -72,6 +74,10 @@ class Stream {
   [[nodiscard]] std::optional<std::int64_t> schema_version() const { return schema_version_; }
   // The caller may rely on TEMP objects or attached databases.
   [[nodiscard]] bool has_objects() const { return objects_ != Objects::none; }
+  // The statement drops a TEMP object that has been lost, so run() would send nothing.
+  [[nodiscard]] bool drops_lost_object(const Statement& statement) const {
+    return temp_objects_.drops_lost(statement);
+  }
   // The node that ran the last statement knows the option c-api, so the counters are exact.
   [[nodiscard]] bool has_c_api() const { return server_.has_c_api; }
   // The server has confirmed CallOptions::wants_fixed_time for all of the open transaction so far.
@@ -114,10 +120,14 @@ class Stream {
   std::optional<Outcome> run_locally(const Statement& statement);
   Outcome run_batch(Batch& batch, const CallOptions& options);
   Outcome outcome_of(const Reply& reply, const Call& call);
-  void report_lost_objects(Outcome& outcome);
-  bool has_dropped_all_objects(const CallOptions& options);
   void check_process();
   void check_invariants();
+
+  // These follow the TEMP objects (stream_objects.cc).
+  std::optional<Outcome> guard_lost_objects(const Statement& statement, const CallOptions& options);
+  void note_objects(std::span<const Statement> succeeded, bool commits);
+  void report_lost_objects(Outcome& outcome);
+  bool has_dropped_all_objects(const CallOptions& options);
 
   // These follow the server's stream, and replace it (stream_requests.cc).
   Reply exchange(Batch& batch, Call& call);
@@ -127,6 +137,7 @@ class Stream {
   void note_stream(const Sent& sent, const Reply& reply, const Call& call);
   void end_on_server(bool closes);
   void replace();
+  void go_back_to(const Record::Start& start);
 
   // These use the cache (stream_memory.cc).
   bool recall(const Statement& statement, const Receiver& receiver, const CallOptions& options);
@@ -149,6 +160,7 @@ class Stream {
   ServerStream server_;
   TransactionState transaction_;
   Objects objects_ = Objects::none;
+  TempObjects temp_objects_;
   Pragmas pragmas_;
   std::optional<std::int64_t> schema_version_;  // As of the last statement or description.
   bool has_deferred_keys_ = false;              // It has used PRAGMA defer_foreign_keys.

@@ -13,10 +13,10 @@ std::string Stream::repeat(Call& call) {
   const Counters seen = server_.counters.values();
   std::optional<std::string> obstacle;
   while (!obstacle) {
-    replace();
-    server_.counters.note_new_stream(LOCKSTEP_BUG(client_repeat_counts_twice)
-                                         ? seen
-                                         : transaction_.record()->start().counters.values());
+    if (LOCKSTEP_BUG(client_repeat_loses_counters)) transaction_.record()->forget_baton();
+    // A trigger or a default may call last_insert_rowid(), so the repeat needs the old counters.
+    go_back_to(transaction_.record()->start());
+    if (LOCKSTEP_BUG(client_repeat_counts_twice)) server_.counters.note_new_stream(seen);
     obstacle = call.wait() ? send_record(call, std::nullopt)
                            : "No node could repeat it within " + to_string(call.timeout());
   }
@@ -77,8 +77,7 @@ std::optional<std::string> Stream::send_record(Call& call, std::optional<std::si
     const bool is_first = repeated.entries().empty();
     Sent sent;
     if (is_first && !LOCKSTEP_BUG(client_repeat_omits_pragmas))
-      for (const Statement& each : lost_owner ? start.unsent_pragmas : start.pragmas)
-        sent.push_back(&each);
+      for (const Statement& each : start.unsent_pragmas) sent.push_back(&each);
     const std::size_t skipped = sent.size();
     for (const Statement& each : entry.statements) {
       if (const std::string name = server_.counters.lost_in(each); !name.empty())
@@ -95,7 +94,12 @@ std::optional<std::string> Stream::send_record(Call& call, std::optional<std::si
     if (reply.baton) note_stream(sent, reply, call);
     if (reply.code == Code::cluster_replaced)
       return "The client cannot repeat it, because " + reply.message;
-    if (reply.is_stream_lost) return std::nullopt;
+    if (reply.is_stream_lost) {
+      // A stream whose TEMP objects were dropped may still have been bound to its node.
+      if (is_first && !lost_owner && (reply.has_new_stream || reply.code == Code::stream_expired))
+        record.forget_baton();
+      return std::nullopt;
+    }
     if (is_first ? reply.is_transient() : reply.is_unsettled()) {
       end_on_server(false);
       return std::nullopt;

@@ -63,7 +63,10 @@ Reply Stream::exchange(Batch& batch, Call& call) {
       return lost_transaction(batch.commits ? reply.code : Code::transaction_aborted,
                               ". " + obstacle);
     }
-    const Counters before = server_.counters.values();
+    const CounterState before = server_.counters;
+    const bool had_objects = holds_objects();
+    const bool may_restart = !was_open && !batch.commits && reply.has_run && reply.is_transient();
+    const std::optional<std::string> baton = may_restart ? server_.baton : std::nullopt;
     note_reply(sent, reply, call);
     note_schema_version(own, reply, version);
     const bool stands = was_open || !reply.is_transient();
@@ -84,10 +87,12 @@ Reply Stream::exchange(Batch& batch, Call& call) {
     }
     // The caller has seen nothing of this transaction, so it can start again.
     end_on_server(false);
-    if (has_results && !batch.commits) {  // A rollback does not restore the server's counters.
+    // A rollback does not restore the server's counters, but the earlier baton has them.
+    if (may_restart && (has_results || !server_.baton)) {
       if (holds_objects()) return reply;
-      replace();
-      server_.counters.note_new_stream(before);
+      go_back_to(
+          {had_objects ? std::nullopt : baton, {}, had_objects ? pragmas_ : pragmas, before});
+      if (had_objects) server_.counters.note_new_stream(before.values());
     }
     // STREAM_EXPIRED gives the reason for an earlier end, not for that of this statement.
     const bool was_stopped =
@@ -229,6 +234,14 @@ void Stream::replace() {
   if (holds_objects())
     objects_ = LOCKSTEP_BUG(client_hides_lost_objects) ? Objects::none : Objects::lost;
   server_.counters.note_new_stream(server_.counters.values());
+}
+
+// The node that has already seen the baton refuses it once, with BATON_REUSED.
+void Stream::go_back_to(const Record::Start& start) {
+  replace();
+  server_.baton = start.baton;
+  server_.unsent_pragmas = start.unsent_pragmas;
+  server_.counters = start.counters;
 }
 
 }  // namespace lockstep::client

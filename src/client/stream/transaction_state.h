@@ -36,6 +36,11 @@ class TransactionState {
     auto* const open = std::get_if<Open>(&phase_);
     return open != nullptr && open->record ? &*open->record : nullptr;
   }
+  // It is open, and has outgrown its record.
+  [[nodiscard]] bool is_too_large() const {
+    const auto* const open = std::get_if<Open>(&phase_);
+    return open != nullptr && open->is_too_large;
+  }
   // It is open, and a RELEASE may commit it.
   [[nodiscard]] bool began_with_savepoint() const {
     const auto* const open = std::get_if<Open>(&phase_);
@@ -65,7 +70,10 @@ class TransactionState {
   }
   // The transaction can no longer be repeated.
   void drop_record() {
-    if (auto* const open = std::get_if<Open>(&phase_)) open->record.reset();
+    auto* const open = std::get_if<Open>(&phase_);
+    if (open == nullptr || !open->record) return;
+    open->is_too_large = open->record->is_too_large();
+    open->record.reset();
   }
   void note_writer() { uses_writer_ = true; }
 
@@ -77,6 +85,7 @@ class TransactionState {
   struct Open {
     std::optional<Record> record;
     bool began_with_savepoint;
+    bool is_too_large = false;
   };
   struct Failed {
     Outcome outcome;

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-namespace lockstep::library {
+namespace lockstep::client {
 
 using SqlWords = std::vector<std::string>;
 
@@ -16,4 +16,4 @@ SqlWords words_of(std::string_view sql, std::size_t most);
 // The statement has `name`, which is in lower case, other than in a string or after a dot.
 bool has_unqualified_name(std::string_view sql, const std::string& name);
 
-}  // namespace lockstep::library
+}  // namespace lockstep::client

@@ -1,8 +1,8 @@
-#include "sql_words.h"
+#include "client/stream/sql_words.h"
 
 #include "base/text/sql_tokens.h"
 
-namespace lockstep::library {
+namespace lockstep::client {
 
 SqlWords words_of(std::string_view sql, std::size_t most) {
   SqlWords words;
@@ -22,4 +22,4 @@ bool has_unqualified_name(std::string_view sql, const std::string& name) {
   return false;
 }
 
-}  // namespace lockstep::library
+}  // namespace lockstep::client

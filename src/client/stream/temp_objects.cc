@@ -1,4 +1,4 @@
-#include "temp_objects.h"
+#include "client/stream/temp_objects.h"
 
 #include <algorithm>
 #include <array>
@@ -7,7 +7,7 @@
 #include "base/text/json_string.h"
 #include "base/text/sql_tokens.h"
 
-namespace lockstep::library {
+namespace lockstep::client {
 
 struct TempObjects::Target {
   // Reads `[SCHEMA.]NAME` at `words[at]`.
@@ -42,16 +42,17 @@ namespace {
 // This many words reach the table of a trigger that lists all 2,000 columns after UPDATE OF.
 constexpr std::size_t kHeadWordsMax = 4100;
 
-Response refusal_for(const TempObjects::Object& lost, const std::string& danger) {
-  return {cluster_error("the statement did not run, because the connection has lost its TEMP " +
-                        lost.type + ' ' + json_string(lost.name) + ", " + danger + ". Create the " +
-                        lost.type + " again, drop it, or open a new connection")};
+Outcome refusal_for(const std::string& type, const std::string& name, const std::string& danger) {
+  return {Outcome::Kind::error, Code::sqlite_error,
+          "the statement did not run, because the connection has lost its TEMP " + type + ' ' +
+              json_string(name) + ", " + danger + ". Create the " + type +
+              " again, drop it, or open a new connection"};
 }
 
-client::Statement main_table_query(const std::string& name) {
-  return client::Statement(
+Statement main_table_query(const std::string& name) {
+  return Statement(
       "SELECT 1 FROM main.sqlite_master WHERE type <> 'trigger' AND name = ? COLLATE NOCASE",
-      std::array{client::Value{client::Value::Type::text, name}});
+      std::array{Value{Value::Type::text, name}});
 }
 
 }  // namespace
@@ -65,35 +66,49 @@ const TempObjects::Object* TempObjects::find(const Target& target) const {
   return found == objects_.end() ? nullptr : &*found;
 }
 
-std::optional<Response> TempObjects::intercept(const client::Statement& statement,
-                                               const Send& send) {
-  if ((statement.kind != client::Statement::Kind::read &&
-       statement.kind != client::Statement::Kind::write) ||
-      std::ranges::none_of(objects_, [this](const Object& each) { return is_lost(each); }))
-    return std::nullopt;
+bool TempObjects::has_lost() const {
+  return std::ranges::any_of(objects_, [this](const Object& each) { return is_lost(each); });
+}
+
+bool TempObjects::drops_lost(const Statement& statement) const {
+  if (!has_lost()) return false;
   const SqlWords words = words_of(statement.sql, kHeadWordsMax);
   const Target target = Target::of(words);
   const Object* const named = find(target);
-  if (named != nullptr && is_lost(*named) && words[0] == "drop" && named->type == target.type)
-    return Response{};
+  return named != nullptr && words[0] == "drop" && is_lost(*named) && named->type == target.type;
+}
+
+std::optional<Outcome> TempObjects::intercept(const Statement& statement, const Ask& ask) const {
+  // This includes its description, because the server could not compile it.
+  if (drops_lost(statement)) return Outcome{};
+  if ((statement.kind != Statement::Kind::read && statement.kind != Statement::Kind::write) ||
+      !has_lost())
+    return std::nullopt;
+  const SqlWords words = words_of(statement.sql, kHeadWordsMax);
+  const Object* const named = find(Target::of(words));
   for (const Object& each : objects_) {
-    if (!is_lost(each)) continue;
-    if (each.type == "trigger") {
-      if (may_fire(each, statement, words)) return refusal_for(each, "which it could have fired");
-    } else if ((&each != named || words[0] != "create") &&
-               has_unqualified_name(statement.sql, each.name)) {
-      Response found = send(main_table_query(each.name));
-      if (!found.verdict.is_ok()) return found;
-      if (found.result.rows.width() != 0)
-        return refusal_for(each, "and the main database has a table of that name");
-    }
+    if (!is_lost(each) || each.type != "trigger") continue;
+    if (may_fire(each, statement, words))
+      return refusal_for(each.type, each.name, "which it could have fired");
+  }
+  // A query can end the transaction, which changes `objects_`.
+  std::vector<Object> mentioned;
+  for (const Object& each : objects_)
+    if (is_lost(each) && each.type != "trigger" && (&each != named || words[0] != "create") &&
+        has_unqualified_name(statement.sql, each.name))
+      mentioned.push_back(each);
+  for (const Object& each : mentioned) {
+    bool is_in_main = false;
+    if (Outcome asked = ask(main_table_query(each.name), is_in_main); !asked) return asked;
+    if (is_in_main)
+      return refusal_for(each.type, each.name, "and the main database has a table of that name");
   }
   return std::nullopt;
 }
 
 // A change can reach any main table through triggers and foreign keys, and so can DROP TABLE. But a
 // program may fill a new TEMP table before it creates its triggers again.
-bool TempObjects::may_fire(const Object& trigger, const client::Statement& statement,
+bool TempObjects::may_fire(const Object& trigger, const Statement& statement,
                            const SqlWords& words) const {
   if (!statement.changes_rows) {
     const Target target = Target::of(words);
@@ -110,8 +125,11 @@ bool TempObjects::may_fire(const Object& trigger, const client::Statement& state
          });
 }
 
-void TempObjects::note_success(const client::Statement& statement) {
-  if (statement.kind != client::Statement::Kind::write || statement.changes_rows ||
+void TempObjects::note_success(const Statement& statement) {
+  using enum Statement::Kind;
+  if (statement.kind == savepoint || statement.kind == release || statement.kind == rollback_to)
+    return note_savepoint(statement);
+  if (statement.kind != write || statement.changes_rows ||
       (objects_.empty() && !statement.creates_objects))
     return;
   const SqlWords words = words_of(statement.sql, kHeadWordsMax);
@@ -139,6 +157,19 @@ void TempObjects::note_success(const client::Statement& statement) {
   }
 }
 
+// The name is the last word of SAVEPOINT, RELEASE and ROLLBACK TO.
+void TempObjects::note_savepoint(const Statement& statement) {
+  std::string name = words_of(statement.sql, kHeadWordsMax).back();
+  if (statement.kind == Statement::Kind::savepoint)
+    return savepoints_.push_back({std::move(name), objects_});
+  for (std::size_t level = savepoints_.size(); level-- > 0;) {
+    if (savepoints_[level].name != name) continue;
+    const bool rolls_back = statement.kind == Statement::Kind::rollback_to;
+    if (rolls_back) objects_ = savepoints_[level].objects;
+    return savepoints_.resize(rolls_back ? level + 1 : level);
+  }
+}
+
 void TempObjects::note_creation(const Target& target, const SqlWords& words) {
   Object made{.type = target.type, .name = target.name, .generation = generation_};
   if (target.type == "trigger") {
@@ -157,9 +188,17 @@ void TempObjects::note_creation(const Target& target, const SqlWords& words) {
   objects_.push_back(std::move(made));
 }
 
-void TempObjects::merge(const List& earlier) {
-  for (const Object& each : earlier)
-    if (find({each.type, "temp", each.name}) == nullptr) objects_.push_back(each);
+void TempObjects::commit() {
+  committed_ = objects_;
+  savepoints_.clear();
+  is_commit_in_doubt_ = false;
 }
 
-}  // namespace lockstep::library
+void TempObjects::roll_back() {
+  if (!is_commit_in_doubt_) objects_.clear();
+  for (const Object& each : committed_)
+    if (find({each.type, "temp", each.name}) == nullptr) objects_.push_back(each);
+  commit();
+}
+
+}  // namespace lockstep::client
