@@ -28,7 +28,8 @@ class Batch:
     def add(self, sql: Sql, statement: bytes) -> None:
         is_alone = sql.kind not in (Kind.READ, Kind.WRITE) or sql.word in ("pragma", "vacuum")
         if is_alone or self._error or len(self._pending) == _STATEMENTS_MAX or (
-                self._size + len(statement) > _BYTES_MAX):
+                self._size + len(statement) > _BYTES_MAX) or (
+                self._pending and not self._stream.may_follow(self._pending[-1][0], sql)):
             try:
                 self.flush()
             except Error:

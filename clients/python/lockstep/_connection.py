@@ -8,7 +8,7 @@ import ssl
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Literal, NoReturn, TypeVar, overload
 
 from . import _errors
@@ -22,7 +22,7 @@ from ._limits import FUNCTION_ARG_QUERY, LIMITS, SQLITE_LIMIT_FUNCTION_ARG
 from ._read_committed import ReadCommittedStream
 from ._session import READ_LEVELS, linearizable_reads, start_tracking
 from ._sql import Sql, Statement, parse
-from ._stream import Stream, lock_request
+from ._stream import Stream, lock_request, outage_start
 from ._values import bind, decode_row
 
 T = TypeVar("T")
@@ -436,24 +436,36 @@ class Attempts:
         check_seconds("timeout", timeout)
         self._backoff = Backoff(timeout)
         self._failures = self._conflicts = 0
+        self._outage_start: float | None = None
 
     @property
     def is_starving(self) -> bool:
         return self._conflicts >= CONFLICTS_BEFORE_LOCKING
 
-    def reading(self) -> contextlib.AbstractContextManager[None]:
-        return linearizable_reads() if self._failures else contextlib.nullcontext()
+    def running(self) -> contextlib.AbstractContextManager[None]:
+        """Encloses one attempt."""
+        return self._repeating() if self._failures else contextlib.nullcontext()
+
+    @contextlib.contextmanager
+    def _repeating(self) -> Iterator[None]:
+        token = outage_start.set(self._outage_start)
+        try:
+            with linearizable_reads():
+                yield
+        finally:
+            outage_start.reset(token)
 
     def pause_after(self, error: BaseException) -> float | None:
         """Returns the seconds to sleep before the next attempt, or None if there is none."""
         self._failures += 1
         self._conflicts += _errors.is_conflict(error)
+        self._outage_start = getattr(_errors.unwrap(error), "_outage_start", None)
         return self._backoff.next_pause() if is_retryable(error) else None
 
     def run(self, function: Callable[[], T], sleep: Callable[[float], object] | None = None) -> T:
         while True:
             try:
-                with self.reading():
+                with self.running():
                     return function()
             except Exception as error:
                 if (pause := self.pause_after(error)) is None:

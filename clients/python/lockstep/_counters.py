@@ -29,6 +29,14 @@ class Counters:
             if sql.changes_rows:
                 self._lost.discard("changes")
 
+    def note_failure(self, sql: Sql, code: str) -> None:
+        """Only these errors show that the statement has run, and so has set changes()."""
+        if sql.writes_rows and code in ("SQLITE_CONSTRAINT", "SQLITE_MISMATCH"):
+            self._lost.discard("changes")
+
+    def is_lost_for(self, sql: Sql) -> bool:
+        return bool(self._lost) and not self._lost.isdisjoint(sql.counters)
+
     def find_lost(self, statements: list[Statement]) -> str | None:
         """Returns the name of a function whose value is lost, if a statement calls one."""
         if not self._lost:

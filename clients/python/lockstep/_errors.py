@@ -69,6 +69,8 @@ class NotSupportedError(DatabaseError, _standard.NotSupportedError):
 class RetryableError(OperationalError):
     """The transaction had no effect. Roll back and run it again."""
 
+    _outage_start: float | None = None  # Since when no node could run its statements.
+
 
 class OutcomeUnknownError(OperationalError):
     """A commit may or may not take effect. Running it again could apply it twice."""

@@ -253,11 +253,17 @@ class Call:
 
         Unlike commit(), it never uses the key up, which needs the writer and its permission.
         """
-        key = self._make_key()
+        # Most reads store no key, so a newer index is fetched only if the old one has been refused.
+        has_old_index, key = self._has_stale_index(), self._make_key()
         is_in_doubt = False
         while True:
             reply = self.attempt(request, key)
             code = reply.code
+            if reply.reason == _KEY_EXPIRED and has_old_index and not is_in_doubt:
+                if failure := self._refresh_index():
+                    return failure
+                has_old_index, key = False, self._make_key()
+                continue
             if reply.reason == _KEY_EXPIRED:
                 self.is_in_doubt = is_in_doubt
                 return Reply(code if is_in_doubt else "STREAM_EXPIRED", reply.message)
@@ -278,12 +284,8 @@ class Call:
 
         With `may_be_empty`, the server stores no key if the transaction has changed nothing.
         """
-        while not in_transaction and self._has_stale_index():
-            reply = self.attempt(format_request(None, [], closes=True), is_quick=True)
-            if reply.code not in UNSETTLED_CODES:
-                break
-            if self._has_stale_index() and not self.backoff.wait():
-                return Reply("UNAVAILABLE", reply.message)
+        if not in_transaction and (unavailable := self._refresh_index()):
+            return unavailable
         key = self._make_key()
         is_in_doubt = False
         failure: Reply | None = None  # The request's last error of its own.
@@ -314,10 +316,8 @@ class Call:
                 self.first_key = key if is_in_doubt else b""
                 return Reply(CLAIMED)
             if not self.backoff.wait():
-                if is_in_doubt and is_cancelled():
-                    self._settle(key)
                 if is_in_doubt:
-                    raise self._unknown(reply)
+                    raise self._unknown(reply, self._settle(key) if is_cancelled() else None)
                 return reply
             if reply.has_run:
                 self.node = None
@@ -385,6 +385,16 @@ class Call:
     def _has_stale_index(self) -> bool:
         return self._cluster.keys.is_stale(self.cluster_id or self._cluster.identity.id)
 
+    def _refresh_index(self) -> Reply | None:
+        """Returns the error if no node has responded in time."""
+        while self._has_stale_index():
+            reply = self.attempt(format_request(None, [], closes=True), is_quick=True)
+            if reply.code not in UNSETTLED_CODES:
+                break
+            if self._has_stale_index() and not self.backoff.wait():
+                return Reply("UNAVAILABLE", reply.message)
+        return None
+
     def _make_key(self) -> bytes:
         return self._cluster.keys.make(self.cluster_id or self._cluster.identity.id)
 
@@ -400,14 +410,17 @@ class Call:
             raise self._unknown(failure, reply)
         return not reply.code
 
-    def _settle(self, key: bytes) -> None:
-        """Keeps a cancelled write that got no response from committing after a later call."""
+    def _settle(self, key: bytes) -> Reply | None:
+        """Keeps a cancelled write that got no response from committing after a later call.
+
+        Returns the error if that has failed.
+        """
         with shielded():
             while True:
                 reply = self.attempt(format_request(None, _EMPTY_TRANSACTION), key)
                 if reply.code not in TRANSIENT_CODES or reply.reason == _KEY_EXPIRED or (
                         not self.backoff.wait()):
-                    return
+                    return reply if reply.code else None
                 self.node = None
 
     def _unknown(self, last: Reply, obstacle: Reply | None = None) -> OutcomeUnknownError:

@@ -39,4 +39,7 @@ class Keys:
 
     def make(self, cluster_id: str) -> bytes:
         random, index = os.urandom(16).hex().encode(), self._indexes.get(cluster_id)
-        return random if index is None else b"lockstep-after.%d.%b" % (index, random)
+        if index is None and cluster_id in self._noted_at:
+            return random
+        # Before any response, only index 0 is known to precede the key.
+        return b"lockstep-after.%d.%b" % (index or 0, random)

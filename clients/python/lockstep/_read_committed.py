@@ -30,10 +30,6 @@ def _needs_transaction(sql: Sql) -> bool:
     return sql.kind is not Kind.READ and not sql.setting
 
 
-def _writes_rows(sql: Sql) -> bool:
-    return sql.changes_rows or (sql.word == "with" and sql.kind is Kind.WRITE)
-
-
 class ReadCommittedStream(Stream):
     """Behaves like Stream, except in a transaction that begin_at_first_write() has opened."""
 
@@ -95,7 +91,7 @@ class ReadCommittedStream(Stream):
 
     def _begins_transaction(self, sql: Sql) -> bool:
         if self.commits_early_ddl and not self._savepoints and (
-                sql.setting or (sql.kind is Kind.WRITE and not _writes_rows(sql))):
+                sql.setting or (sql.kind is Kind.WRITE and not sql.writes_rows)):
             return False
         return _needs_transaction(sql)
 

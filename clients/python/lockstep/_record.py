@@ -9,6 +9,7 @@ times and random values of the first run.
 from __future__ import annotations
 
 import hashlib
+import json
 import marshal
 from typing import Any, NamedTuple
 
@@ -17,7 +18,10 @@ from ._hrana import Reply, with_member
 from ._spool import Spool
 from ._sql import Kind, Sql, Statement
 
+# These two are the server's. A statement and each argument count their bytes, but at least 8.
 _BYTES_MAX = 1 << 20
+_ITEM_BYTES_MIN = 8
+_JSON_GROWTH_MAX = 16  # JSON makes no argument more than this many times larger.
 # Few transactions are repeated, so the first results are kept, and hashed only when needed.
 _UNHASHED_BYTES_MAX = 64 << 10
 # The server rolls back a transaction that is idle for this many seconds. It later closes the
@@ -48,11 +52,15 @@ class Request(NamedTuple):
 
 
 class Start(NamedTuple):
-    """The connection before the transaction's first request."""
+    """The connection before the transaction's first request.
+
+    Its baton holds the PRAGMAs and the counters, and works on every node.
+    """
 
     baton: str | None
     settings: list[Statement]
     unsent_settings: list[Statement]  # The baton lacks these.
+    has_counters: bool = True  # It is false if the baton has been of no use.
 
 
 class Run:
@@ -71,12 +79,12 @@ class Run:
 
     def stamped(self, number: int, request: Request) -> list[bytes]:
         """Returns the statements of a request as a claim sends them."""
-        statements = [json for _, json in request.statements]
+        statements = [text for _, text in request.statements]
         # A claim takes the writer at once, because its reads would otherwise wait for a leader.
         if number == 0 and request.statements[0][0].kind is Kind.BEGIN_DEFERRED:
             statements[0] = _BEGIN_IMMEDIATE
-        return [with_member(json, b"stamp", stamp) if (stamp := self._stamps.get((number, index)))
-                else json for index, json in enumerate(statements)]
+        return [with_member(text, b"stamp", stamp) if (stamp := self._stamps.get((number, index)))
+                else text for index, text in enumerate(statements)]
 
 
 class Record:
@@ -86,12 +94,18 @@ class Record:
         self.run = Run()
         self.has_changed_rows = False
         self._last_rowid = last_rowid
+        # At first the size is that of the JSON, which is cheap to find and never too small.
         self._size = self._reply_bytes = 0
+        self._has_exact_size = False
         self._active_at = monotonic()
 
     @property
     def is_stale(self) -> bool:
         return monotonic() - self._active_at > _IDLE_MAX
+
+    @property
+    def is_too_large(self) -> bool:
+        return self._size > _BYTES_MAX
 
     @property
     def has_only_locked(self) -> bool:
@@ -103,8 +117,8 @@ class Record:
 
         The first `skipped` results of the reply are those of PRAGMAs before the transaction.
         """
-        self._size += sum([len(json) for _, json in statements])
-        if self._size > _BYTES_MAX or reply.code not in _REPEATABLE_CODES or not all(
+        self._count(statements)
+        if self.is_too_large or reply.code not in _REPEATABLE_CODES or not all(
                 [is_recordable(sql) for sql, _ in statements]):
             return False
         seen, rowid = _observe(reply, skipped, self._last_rowid)
@@ -118,6 +132,28 @@ class Record:
             isinstance(seen[-1][0], Spool)))
         self._last_rowid, self._active_at = rowid, monotonic()
         return True
+
+    def _count(self, statements: list[Statement]) -> None:
+        if not self._has_exact_size:
+            self._size += sum([len(text) for _, text in statements])
+            if not self.is_too_large:
+                return
+            self._size, self._has_exact_size = 0, True
+            statements = [*(each for request in self.requests for each in request.statements),
+                          *statements]
+        self._size += sum([_exact_size(text) for _, text in statements])
+
+
+def _exact_size(text: bytes) -> int:
+    if len(text) > _JSON_GROWTH_MAX * _BYTES_MAX:
+        return len(text)
+    statement = json.loads(text)
+    sizes = [len(statement["sql"].encode())]
+    for value in (*statement.get("args", ()),
+                  *(each["value"] for each in statement.get("named_args", ()))):
+        sizes.append(len(value["value"].encode()) if value["type"] == "text"
+                     else len(value.get("base64", "").rstrip("=")) * 3 // 4)
+    return sum([max(_ITEM_BYTES_MIN, size) for size in sizes])
 
 
 def _observe(reply: Reply, skipped: int, rowid: int) -> tuple[list[Any], int]:

@@ -5,6 +5,7 @@ import enum
 import functools
 import itertools
 import re
+import string
 from collections.abc import Iterator
 from json.encoder import encode_basestring  # type: ignore[attr-defined]
 
@@ -13,7 +14,7 @@ from ._errors import ProgrammingError
 # SQLite treats a byte order mark as white space where a token could start.
 _TOKEN = re.compile(r"""
     [ \t\n\f\r\ufeff]+ | --[^\n]* | /\*.*?(?:\*/|\Z)
-  | ( '[^']*'? | "[^"]*"? | `[^`]*`? | \[[^\]]*\]? | \?[0-9]*
+  | ( (?:'[^']*'?)+ | (?:"[^"]*"?)+ | (?:`[^`]*`?)+ | \[[^\]]*\]? | \?[0-9]*
     | [:@]?[0-9A-Za-z_$\x80-\U0010ffff]+ | . )""", re.VERBOSE | re.DOTALL)
 
 COUNTERS = ("last_insert_rowid", "changes", "total_changes")
@@ -22,12 +23,14 @@ _CHANGES_ROWS = frozenset({"insert", "update", "delete", "replace"})
 # These PRAGMAs belong to the connection, so a new stream must be given them again.
 _SETTINGS = frozenset({
     "analysis_limit", "automatic_index", "case_sensitive_like", "count_changes", "foreign_keys",
-    "full_column_names", "ignore_check_constraints", "legacy_alter_table", "query_only",
-    "recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema"})
-_SWITCHES = _SETTINGS - {"analysis_limit", "query_only"}
+    "full_column_names", "ignore_check_constraints", "legacy_alter_table", "lockstep_dqs_ddl",
+    "lockstep_dqs_dml", "query_only", "recursive_triggers", "reverse_unordered_selects",
+    "short_column_names", "trusted_schema"})
+_SWITCHES = _SETTINGS - {"analysis_limit", "lockstep_dqs_ddl", "lockstep_dqs_dml", "query_only"}
 _BOOLEANS = frozenset({"on", "off", "1", "0", "true", "false", "yes", "no"})
 _NUMBER = re.compile("(0x[0-9a-f]{1,8})|[0-9]{1,10}")
 _CACHED_LENGTH_MAX = 4096
+_ASCII_LOWER = str.maketrans(string.ascii_uppercase, string.ascii_lowercase)
 
 
 class Kind(enum.Enum):
@@ -57,6 +60,15 @@ def _words(sql: str) -> Iterator[str]:
     return itertools.dropwhile(";".__eq__, map(str.lower, _tokens(sql)))
 
 
+def bare_name(token: str) -> str:
+    """Removes the quotes, and folds only ASCII letters, as SQLite does."""
+    if token[0] == "[":
+        token = token[1:-1]
+    elif token[0] in "\"'`":
+        token = token[1:-1].replace(2 * token[0], token[0])
+    return token.translate(_ASCII_LOWER)
+
+
 def _value_of_setting(words: list[str]) -> int:
     word = next((each for each in words if each != "+"), "").strip("\"'`[]")
     if number := _NUMBER.fullmatch(word):
@@ -82,6 +94,7 @@ class Sql:
         self.word = next(words, "")
         self.changes_rows = self.word in _CHANGES_ROWS
         self.kind = self._classify(words)
+        self.writes_rows = self.changes_rows or (self.word == "with" and self.kind is Kind.WRITE)
 
     def _classify(self, words: Iterator[str]) -> Kind:
         word = self.word
@@ -133,10 +146,17 @@ class Sql:
     def counters(self) -> tuple[str, ...]:
         """The COUNTERS that running the statement calls."""
         text = self.text.lower()
-        if self.word == "create" or not any(name in text for name in COUNTERS):
+        if not any(name in text for name in COUNTERS):
             return ()
         words = list(_words(text))
-        return tuple(name for name in COUNTERS if (name, "(") in zip(words, words[1:]))
+        # CREATE TABLE AS runs its query, unlike CREATE VIEW and CREATE TRIGGER.
+        if self.word == "create" and not ("table" in words[:3] and "as" in itertools.takewhile(
+                "(".__ne__, words)):
+            return ()
+        # The functions have no arguments, unlike the table in INSERT INTO changes(a).
+        called = {bare_name(name) for name, opening, closing in zip(words, words[1:], words[2:])
+                  if opening == "(" and closing in (")", "*")}
+        return tuple(name for name in COUNTERS if name in called)
 
 
 Statement = tuple[Sql, bytes]  # The bytes are its JSON, with the arguments.

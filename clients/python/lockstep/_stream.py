@@ -13,6 +13,7 @@ from collections.abc import Callable
 from contextvars import ContextVar
 
 from ._cancellation import is_cancelled, shielded
+from ._clock import monotonic
 from ._cluster import Cluster, ClusterBackoff
 from ._counters import Counters
 from ._errors import (TRANSIENT_CODES, Error, OperationalError, OutcomeUnknownError,
@@ -22,16 +23,22 @@ from ._hrana import (CLAIMED, REPLACED, UNSETTLED_CODES, Call, Reply, Result, fo
 from ._http import Node
 from ._record import Record, Run, Start, is_recordable
 from ._sql import Kind, Sql, Statement, parse
+from ._temp_objects import TempObjects
+from ._values import bind
 
 _ROLLBACK = b'{"sql":"ROLLBACK"}'
 _ROLLBACK_ATTEMPTS = 3
 _BEGIN_EXCLUSIVE = parse("BEGIN EXCLUSIVE")
 _BEGIN_IMMEDIATE, _LOCK = parse("BEGIN IMMEDIATE"), parse("SAVEPOINT lockstep_lock")
+_MAIN_TABLE = parse("SELECT 1 FROM main.sqlite_master "
+                    "WHERE type <> 'trigger' AND name = ? COLLATE NOCASE")
 _STREAM_LOST = "the transaction has no effect, because it was lost, for example with its node"
 _OBJECTS_LOST = "the connection lost its TEMP objects and attached databases; create them again"
 
 # While this list is not empty, the next transaction takes its item and begins with BEGIN EXCLUSIVE.
 lock_request: ContextVar[list[bool] | None] = ContextVar("lockstep_lock_request", default=None)
+# The earlier attempts of a retry function have found no node since this time.
+outage_start: ContextVar[float | None] = ContextVar("lockstep_outage_start", default=None)
 
 
 class _Mismatch(Exception):
@@ -50,6 +57,7 @@ class Stream:
         self.reads_in_session = reads_in_session
         self.first_contact_timeout: float | None = None  # See ClusterBackoff.
         self.counters = Counters()
+        self.temp_objects = TempObjects()
         self.observers: list[Callable[[Sql], None]] = []  # Each sees a statement before it is sent.
         self._pid = os.getpid()
         self._baton: str | None = None
@@ -60,12 +68,13 @@ class Stream:
         self._unsent_begin: Statement | None = None
         self._is_open = False  # The server may have a transaction for `_baton`.
         self._record: Record | None = None  # That of the open transaction, if it can be repeated.
+        self._is_too_large = False  # The open transaction has outgrown its record.
         self._began_with_savepoint = self._began_with_lock = False
         self._has_written = False  # These two describe the current transaction.
         self._uses_writer = False  # As the server tells. With release 0.3.0, first words decide.
         self._failure: tuple[type[Error], str, str] | None = None  # Class, code and message.
         self._has_objects = False
-        self._has_lost_objects = False
+        self._has_lost_objects = False  # The application has yet to be told.
 
     @property
     def in_transaction(self) -> bool:
@@ -133,10 +142,16 @@ class Stream:
         if sql.setting and not (sql.setting == "foreign_keys" and self._is_open):
             self._settings[sql.setting] = sql, statement
 
+    def may_follow(self, previous: Sql, sql: Sql) -> bool:
+        """Tells whether a read or a write can share the request of the one before it."""
+        if self.counters.is_lost_for(sql):
+            return False  # The earlier statements may make the counter right again.
+        return not self.temp_objects.has_lost or (sql is previous and sql.writes_rows)
+
     def run(self, statements: list[Statement], results: list[Result]) -> None:
         """Runs statements in one request until one fails, and appends the results of the others.
 
-        If there are several, all are reads or writes.
+        If there are several, all are reads or writes, and may_follow() holds for them.
         """
         self._check_process()
         if self._failure:
@@ -148,6 +163,40 @@ class Stream:
         for observe in self.observers:
             for sql, _ in statements:
                 observe(sql)
+        objects, earlier, commits = self.temp_objects, len(results), not self.in_transaction
+        try:
+            # After a loss that the application has yet to be told of, the statement fails for that.
+            if objects.has_lost and not self._has_lost_objects:
+                guarded = objects.guard(statements[0][0], self._is_in_main)
+                if guarded is not statements[0][0]:
+                    statements = [(guarded, bind(guarded))]
+            self._send(statements, results)
+            commits = True
+        finally:
+            for sql, _ in statements[:len(results) - earlier]:
+                objects.note_success(sql)
+            if self._failure or not self.in_transaction:
+                self._settle_objects(commits)
+
+    def _is_in_main(self, name: str) -> bool:
+        results: list[Result] = []
+        self._send([(_MAIN_TABLE, bind(_MAIN_TABLE, [name]))], results)
+        return bool(results[0]["rows"])
+
+    def _settle_objects(self, commits: bool) -> None:
+        """Follows a transaction. Without its last TEMP object, a connection can fail over again."""
+        objects = self.temp_objects
+        objects.commit() if commits else objects.roll_back()
+        if (self._has_objects or self._has_lost_objects) and not (
+                self._is_open or objects.may_exist):
+            self._has_objects = self._has_lost_objects = False
+
+    def _report_lost_objects(self) -> str:
+        self._has_lost_objects = False
+        self.temp_objects.note_loss()
+        return _OBJECTS_LOST
+
+    def _send(self, statements: list[Statement], results: list[Result]) -> None:
         if self._unsent_begin and (wanted := lock_request.get()) and wanted.pop():
             self.begin_with_next(_BEGIN_EXCLUSIVE)
         head, was_in_transaction = statements[0][0], self.in_transaction
@@ -172,28 +221,33 @@ class Stream:
                 commits and self._record.has_only_locked) or not is_recordable(head)):
             self._record = None
         call = Call(self.cluster, self.new_backoff(), None, self._cluster_id, self.reads_in_session)
+        is_too_large = self._is_open and self._is_too_large
+        self.temp_objects.is_commit_in_doubt = commits
         try:
             with shielded() if commits and self._is_open else contextlib.nullcontext():
                 reply = self._run(call, statements, commits, only_reads, results)
         except Error as error:
+            self.temp_objects.is_commit_in_doubt = isinstance(error, OutcomeUnknownError)
             if isinstance(error, OutcomeUnknownError):
                 self._replace()
             raise
         except BaseException:
             self._interrupt(was_in_transaction or self.in_transaction, commits)
             raise
+        self.temp_objects.is_commit_in_doubt = reply.code == "ALREADY_COMMITTED"
         if ends_snapshot and reply.code in TRANSIENT_CODES:
+            self.temp_objects.commit()
             self.rollback()
         elif reply.code:
-            raise self._error_of(reply, call, was_in_transaction, first is Kind.COMMIT)
+            raise self._error_of(reply, call, was_in_transaction, first is Kind.COMMIT,
+                                 is_too_large)
 
     def _run(self, call: Call, statements: list[Statement], commits: bool, only_reads: bool,
              results: list[Result]) -> Reply:
         was_open = self._is_open
         while True:
             if self._has_lost_objects:
-                self._has_lost_objects = False
-                raise OperationalError(_OBJECTS_LOST)
+                raise OperationalError(self._report_lost_objects())
             self.counters.check(statements)
             call.node = self._owner if was_open or self._has_objects else None
             settings = list(self._unsent_settings.values())
@@ -237,21 +291,31 @@ class Stream:
             done = reply.results[len(settings) + len(sent) - len(statements):]
             is_transient = reply.code in TRANSIENT_CODES
             baton = self._baton
+            may_restart = is_transient and reply.has_run and not (
+                was_open or commits or self._has_objects)
+            counters = copy.copy(self.counters) if may_restart else None
             self._note(reply, call, is_transient)
             if not was_open and reply.has_run and self._is_open:
                 self._record = Record(Start(baton, list(self._settings.values()), settings),
                                       self.counters.last_rowid)
+                self._is_too_large = False
             self._note_in_record(sent, reply, len(settings))
             if was_open or not is_transient or commits:
                 self._note_results(statements, done)
                 results += done
                 statements = statements[len(done):]
+                if reply.code and reply.has_run and statements and self._baton:
+                    self.counters.note_failure(statements[0][0], reply.code)
             if was_open or not is_transient:
                 if reply.has_run:
                     self._unsent_begin = None
                 return reply
             # The application has seen nothing of this transaction, so it can start again.
             self._end_on_server()
+            # A rollback does not restore the server's counters, but the earlier baton has them.
+            if counters and (done or not self._baton):
+                self._baton, self.counters = baton, counters
+                self._unsent_settings = {sql.setting: (sql, json) for sql, json in settings}
             # STREAM_EXPIRED gives the reason for an earlier end, not for that of this statement.
             was_stopped = reply.is_intended and reply.code != "STREAM_EXPIRED" and (
                 reply.reason != "idle")
@@ -259,22 +323,29 @@ class Stream:
                 return reply
 
     def _repeat(self, record: Record, call: Call) -> str:
-        """Continues a lost transaction on a new stream. Returns "", or why that is not possible."""
-        last_rowid, obstacle = self.counters.last_rowid, ""
+        """Continues a lost transaction on a new stream. Returns "", or why that is not possible.
+
+        A trigger or a default may call last_insert_rowid(), so the repeat starts from the baton
+        before the transaction. The node that has already seen that baton refuses it once.
+        """
+        counters, obstacle = copy.deepcopy(self.counters), ""
         while not obstacle:
             self._replace()
             if not call.backoff.wait():
                 return f"No node could repeat it within {self.timeout:g} s"
             try:
+                self._baton = record.start.baton
                 self._send_record(record, call)
                 self._unsent_settings.clear()
+                if record.start.has_counters:
+                    self.counters = counters
                 return ""
             except _Mismatch as mismatch:
                 if not mismatch.is_stream_lost:
                     self._end_on_server()
                 obstacle = mismatch.obstacle
             finally:
-                self.counters.last_rowid = last_rowid
+                self.counters.last_rowid = counters.last_rowid
         self._replace()
         return obstacle
 
@@ -321,13 +392,13 @@ class Stream:
     def _send_record(self, record: Record, call: Call, lost_owner: Node | None = None) -> None:
         """Sends one request at a time, so that nothing runs after a result has differed.
 
-        With `lost_owner`, it makes a claim. That starts from the baton before the transaction,
-        which has the PRAGMAs and the counters.
+        With `lost_owner`, it makes a claim.
         """
         start, run, call.node = record.start, Run(), None
-        settings = [json for _, json in (start.unsent_settings if lost_owner else start.settings)]
+        settings = [json for _, json in start.unsent_settings]
         for number, request in enumerate(record.requests):
-            if not lost_owner and (name := self.counters.find_lost(request.statements)):
+            if not start.has_counters and not lost_owner and (
+                    name := self.counters.find_lost(request.statements)):
                 raise _Mismatch(f"The client cannot repeat it, because it calls {name}()")
             body = format_request(self._baton, settings + (
                 record.run.stamped(number, request) if lost_owner
@@ -344,6 +415,10 @@ class Stream:
                 self._note_stream(reply, call)
             if reply.code == REPLACED:
                 raise _Mismatch(f"The client cannot repeat it, because {reply.message}")
+            # A stream whose TEMP objects were dropped may still have been bound to its node.
+            if number == 0 and not lost_owner and (
+                    reply.has_new_stream or reply.code == "STREAM_EXPIRED"):
+                record.start = Start(None, start.settings, start.settings, has_counters=False)
             passing = TRANSIENT_CODES if number == 0 else UNSETTLED_CODES
             if reply.is_stream_lost or reply.code in passing:
                 raise _Mismatch("", reply.is_stream_lost)
@@ -363,6 +438,7 @@ class Stream:
             # A commit that has failed a deferred constraint could succeed if it were repeated.
             has_failed_commit = reply.code and sent[-1][0].kind in (Kind.COMMIT, Kind.RELEASE)
             if self._record and (has_failed_commit or not self._record.add(sent, reply, skipped)):
+                self._is_too_large = self._record.is_too_large
                 self._record = None
 
     def _note_stream(self, reply: Reply, call: Call) -> None:
@@ -398,8 +474,8 @@ class Stream:
                 self._has_objects, self._has_lost_objects = has_stream, not has_stream
 
     def _error_of(self, reply: Reply, call: Call, was_in_transaction: bool,
-                  ends_transaction: bool) -> Error:
-        code, message = reply.code, reply.message
+                  ends_transaction: bool, is_too_large: bool) -> Error:
+        code, message, since = reply.code, reply.message, None
         if code == "ALREADY_COMMITTED":
             message = f"the statement committed, but its result was lost: {message}"
         if code not in TRANSIENT_CODES:
@@ -414,16 +490,25 @@ class Stream:
             code = "UNAVAILABLE"
             effect = ("it had no effect unless it calls a function that writes" if call.is_in_doubt
                       else "it had no effect")
-            message = (f"no node could run the statement within {call.backoff.timeout:g} s, and "
+            seconds, since = call.backoff.timeout, outage_start.get()
+            if since is None:
+                since = monotonic() - seconds
+            else:
+                seconds = round(monotonic() - since, 0 if seconds >= 10 else 1)
+            message = (f"no node could run the statement within {seconds:g} s, and "
                        f"{effect}. The last attempt failed with: {message}")
+        if is_too_large and reply.is_stream_lost:
+            message += (". The client could not repeat the transaction, because its SQL and "
+                        "arguments exceed 1 MiB")
         if ends_transaction:
             self.rollback()
         if self._has_lost_objects and not is_cancelled():  # A cancelled task sees no error.
-            self._has_lost_objects = False
-            message += f". Also, {_OBJECTS_LOST}"
+            message += f". Also, {self._report_lost_objects()}"
         if was_in_transaction and not ends_transaction:
             self._failure = (RetryableError, code, message)
-        return server_error(code, message, RetryableError)
+        error = server_error(code, message, RetryableError)
+        setattr(error, "_outage_start", since)
+        return error
 
     def refuse_until_rollback(self, message: str) -> None:
         self._failure = (OperationalError, "TRANSACTION_ABORTED", message)
@@ -481,3 +566,4 @@ class Stream:
             self._end_on_server(closes)
         finally:
             self._unsent_begin = self._failure = self._record = None
+            self._settle_objects(commits=False)

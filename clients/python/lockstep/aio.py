@@ -273,7 +273,7 @@ async def run_transaction(connection: Connection, function: Callable[[Connection
         await worker.call(own.enter)
         while True:
             try:
-                with attempts.reading():
+                with attempts.running():
                     async with connection:
                         await connection.execute(
                             own.begin_statement(immediate, exclusive or attempts.is_starving))

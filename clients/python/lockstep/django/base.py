@@ -45,6 +45,7 @@ class DatabaseWrapper(base.DatabaseWrapper):
     introspection_class = DatabaseIntrospection
     ops_class = DatabaseOperations
 
+    connection: Any
     transaction_mode: Optional[str] = None
     _is_test_cluster = False
     _is_simulated = False
@@ -53,6 +54,8 @@ class DatabaseWrapper(base.DatabaseWrapper):
     _is_read_committed = False
     _begins_exclusively = False
     _mirror: Optional[Mirror] = None
+    # The TEMP objects that init_command and the receivers of connection_created have made.
+    _initial_objects: frozenset[tuple[str, str]] = frozenset()
 
     def get_connection_params(self) -> dict[str, Any]:
         self.transaction_mode = options.transaction_mode(self.settings_dict)
@@ -74,6 +77,25 @@ class DatabaseWrapper(base.DatabaseWrapper):
         connection.execute("PRAGMA foreign_keys = ON")  # It travels with the first statement.
         return connection
 
+    @async_unsafe
+    def connect(self) -> None:
+        self._initial_objects = frozenset()
+        super().connect()
+        if self.connection is not None:
+            self._initial_objects = frozenset(self.connection._stream.temp_objects.names)
+
+    def ensure_connection(self) -> None:
+        """Replaces a connection that has lost TEMP objects, if a new one gets them all again.
+
+        The old one is not closed, because a loop may still be fetching rows from it.
+        """
+        if self._initial_objects and self.connection is not None and self.autocommit and not (
+                self.in_atomic_block or self.connection.in_transaction):
+            objects = self.connection._stream.temp_objects
+            if objects.has_lost and objects.names <= self._initial_objects:
+                self.connection = None
+        super().ensure_connection()
+
     def init_connection_state(self) -> None:
         """Omits Django's check of SQLite's version, because every server's is new enough."""
         cursor = self.create_cursor()
@@ -89,12 +111,15 @@ class DatabaseWrapper(base.DatabaseWrapper):
         return False
 
     def is_usable(self) -> bool:
-        """Sends no request, because an open connection moves to another node by itself."""
+        """Sends no request, because an open connection moves to another node by itself.
+
+        After a request with an error, Django closes a connection that has lost TEMP objects.
+        """
         try:
             self.connection.cursor()
         except lockstep.Error:
             return False
-        return True
+        return not self.connection._stream.temp_objects.has_lost
 
     def create_cursor(self, name: Optional[str] = None) -> Any:
         if self._mirror and (shared := self._mirror.shared_connection()):

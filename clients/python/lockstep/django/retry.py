@@ -62,7 +62,7 @@ def _retrying(function: Function, using: str | None, timeout: float, exclusive: 
                 connection.begin_next_exclusively()
             attempt = _Attempt(using)
             try:
-                with attempts.reading():
+                with attempts.running():
                     return attempt.run(functools.partial(function, *args, **kwargs))
             except Exception:
                 if attempt.loss is None:

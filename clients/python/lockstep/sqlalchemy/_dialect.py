@@ -14,9 +14,10 @@ from dataclasses import dataclass
 from types import ModuleType
 from typing import Any
 
+from sqlalchemy import event
 from sqlalchemy.dialects.sqlite.base import SQLiteCompiler
 from sqlalchemy.dialects.sqlite.pysqlite import SQLiteDialect_pysqlite
-from sqlalchemy.exc import ArgumentError
+from sqlalchemy.exc import ArgumentError, DisconnectionError
 from sqlalchemy.pool import QueuePool
 
 import lockstep
@@ -40,6 +41,7 @@ class _State:
     is_retried: bool = False  # The transaction is one of run_transaction().
     has_rebuilt_table: bool = False
     after_transaction: str = ""  # A PRAGMA that SQLite would ignore inside the transaction.
+    initial_objects: set[tuple[str, str]] | None = None  # The TEMP objects of `connect` listeners.
 
 
 _states: weakref.WeakKeyDictionary[lockstep.Connection, _State] = weakref.WeakKeyDictionary()
@@ -48,6 +50,15 @@ _states: weakref.WeakKeyDictionary[lockstep.Connection, _State] = weakref.WeakKe
 def _unwrap(pooled: Any) -> tuple[lockstep.Connection, _State]:
     connection = getattr(pooled, "dbapi_connection", pooled)
     return connection, _states.get(connection) or _states.setdefault(connection, _State())
+
+
+def _check_out(connection: Any, *_: object) -> None:
+    """Makes the pool replace a connection whose user has been told that it lost TEMP objects."""
+    objects, state = connection._stream.temp_objects, _unwrap(connection)[1]
+    if objects.has_lost:
+        raise DisconnectionError("the connection has lost its TEMP objects")
+    if state.initial_objects is None:
+        state.initial_objects = objects.names
 
 
 def _is_autocommit(connection: lockstep.Connection) -> bool:
@@ -126,6 +137,22 @@ class LockstepDialect(SQLiteDialect_pysqlite):
     @classmethod
     def get_pool_class(cls, url: Any) -> Any:
         return QueuePool
+
+    @classmethod
+    def engine_created(cls, engine: Any) -> None:
+        event.listen(engine, "checkout", _check_out)
+
+    def is_disconnect(self, error: Any, pooled: Any, cursor: Any) -> bool:
+        """A connection that has lost TEMP objects is replaced at once if a new one gets them all.
+
+        Otherwise it refuses what would miss them, until it returns to the pool.
+        """
+        if isinstance(getattr(pooled, "dbapi_connection", pooled), lockstep.Connection):
+            connection, state = _unwrap(pooled)
+            objects = connection._stream.temp_objects
+            if objects.has_lost and objects.names <= (state.initial_objects or set()):
+                return True
+        return bool(super().is_disconnect(error, pooled, cursor))
 
     def create_connect_args(self, url: Any) -> tuple[list[Any], dict[str, Any]]:
         return [], parse_url(url).connect_arguments
