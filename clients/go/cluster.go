@@ -74,6 +74,7 @@ type cluster struct {
 	lookingUp    chan struct{}    // Held during a lookup.
 	session      *session.Tracker // Nil unless the read level is session.
 	hasResponded atomic.Bool
+	isSimulated  atomic.Bool // A node runs on the virtual clock of lockstep-sim.
 	isClosed     atomic.Bool
 	background   sync.RWMutex // Each background request holds it for reading.
 }
@@ -156,9 +157,15 @@ func (c *cluster) lookUp(ctx context.Context, last *node) *choice {
 			go func(n *node) { reports <- n.probe(ctx, own) }(order[asked])
 			asked++
 		}
+		// The simulator holds responses in real time, which must not decide its run.
+		var stagger <-chan time.Time
+		if !c.isSimulated.Load() {
+			stagger = time.After(lookupStagger)
+		}
 		select {
 		case got := <-reports:
 			answered++
+			c.noteClock(got)
 			if isLeader := got.rank(own) == rankLeader; c.config.PreferFirst && got.rank(own) >= rankKnowsLeader {
 				return &choice{node: got.node, isLeader: isLeader, isBest: got.node == c.nodes[0]}
 			} else if isLeader {
@@ -167,13 +174,19 @@ func (c *cluster) lookUp(ctx context.Context, last *node) *choice {
 			if got.rank(own) > best.rank(own) {
 				best = got
 			}
-		case <-time.After(lookupStagger):
+		case <-stagger:
 			if asked == len(order) && best.rank(own) > rankForeign {
 				return &choice{node: best.node}
 			}
 		}
 	}
 	return &choice{node: best.node}
+}
+
+func (c *cluster) noteClock(got report) {
+	if got.hasVirtualClock {
+		c.isSimulated.Store(true)
+	}
 }
 
 const (

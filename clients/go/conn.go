@@ -53,7 +53,10 @@ func (c *conn) run(ctx context.Context, statements []statement, wantsRows bool) 
 	hasCommitted := false
 	for len(statements) > 0 {
 		count := requestLength(statements)
-		if last, err = c.runRequest(ctx, statements[:count], wantsRows && count == len(statements)); err != nil {
+		if count, err = c.guardLostObjects(ctx, statements[:count]); err == nil {
+			last, err = c.runRequest(ctx, statements[:count], wantsRows && count == len(statements))
+		}
+		if err != nil {
 			if hasCommitted && errors.Is(err, ErrRetryable) {
 				err = partlyExecuted(err)
 			}
@@ -65,6 +68,33 @@ func (c *conn) run(ctx context.Context, statements []statement, wantsRows bool) 
 	}
 	last.allChanges = allChanges
 	return last, nil
+}
+
+// settleObjects follows a transaction. Without its last TEMP object, a connection can fail over again.
+func (c *conn) settleObjects() {
+	if s := &c.stream; !s.inTransaction {
+		s.temp.rollBack()
+		s.mayHaveTemp = s.mayHaveTemp && s.temp.mayExist()
+	}
+}
+
+// guardLostObjects returns how many of the statements may share a request. After a loss that the
+// program has yet to be told of, the request fails for that reason.
+func (c *conn) guardLostObjects(ctx context.Context, statements []statement) (count int, err error) {
+	c.settleObjects()
+	temp, first := &c.stream.temp, &statements[0]
+	if !temp.hasLost() || len(temp.unreported) > 0 || c.tx.failure != nil {
+		return len(statements), nil
+	}
+	for count = 1; count < len(statements) && first.countsRows && statements[count].sql == first.sql; {
+		count++
+	}
+	return count, temp.guard(first, func(name string) (bool, error) {
+		query := statement{sql: "SELECT 1 FROM main.sqlite_master WHERE type <> 'trigger' AND name = ? COLLATE NOCASE",
+			verb: verbRead, args: []driver.NamedValue{{Value: name}}}
+		found, err := c.runRequest(ctx, []statement{query}, true)
+		return len(found.last.cells) > 0, err
+	})
 }
 
 // requestLength returns how many statements go into the next request. Only its first statement can
@@ -104,9 +134,7 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 	if !wasOpen {
 		c.tx = transaction{ctx: c.tx.ctx, bySavepoint: first == verbSavepoint}
 	}
-	if !c.stream.inTransaction {
-		c.stream.temp.current = c.stream.temp.committed
-	}
+	c.settleObjects()
 	if first == verbCommit && c.stream.inTransaction && !c.tx.hasWritten && !c.stream.mayHaveTemp {
 		return c.commitReads(ctx, statements)
 	}
@@ -135,7 +163,9 @@ func (c *conn) runRequest(ctx context.Context, statements []statement, wantsRows
 		c.tx.pending = ""
 	}
 	if !c.stream.inTransaction && (!isInside || (err == nil && answer.err == nil && last != verbRollback)) {
-		c.stream.temp.committed = c.stream.temp.current
+		c.stream.temp.commit()
+	} else if failure, ok := err.(*Error); ok && mayCommit && (failure.Code == codeUnknown || failure.Code == codeCommitted) {
+		c.stream.temp.keepBoth()
 	}
 	c.stream.lostCounters &^= answer.setCounters()
 	c.stream.hasChangedRows = c.stream.hasChangedRows || slices.ContainsFunc(statements, func(s statement) bool { return s.countsRows })

@@ -70,6 +70,7 @@ type response struct {
 	reason               string // Why the server has ended the stream or its transaction.
 	index                uint64 // A committed log index, or 0.
 	isAlone              bool   // The node is the only member of its cluster, and not because of a recovery.
+	hasVirtualClock      bool   // The node runs in lockstep-sim.
 
 	// These are set by exchange. The body is valid until its next call, and follows the parts.
 	body  []byte
@@ -226,6 +227,8 @@ func (r *response) addHeader(line []byte) bool {
 	case isToken(name, "Transfer-Encoding"):
 		ok = ok && isToken(value, "chunked") && r.left < 0
 		r.isChunked, r.left = true, 0
+	case isToken(name, "X-Lockstep-Clock"):
+		r.hasVirtualClock = isToken(value, "virtual")
 	case isToken(name, "Connection"):
 		r.closes = r.closes || isToken(value, "close")
 	case isToken(name, "X-Lockstep-Cluster-Id"):

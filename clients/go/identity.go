@@ -49,9 +49,13 @@ type report struct {
 	status    int
 	clusterID string
 	isAlone   bool
+
+	hasVirtualClock bool
 }
 
-func (r *response) reportOf(n *node) report { return report{n, r.status, r.clusterID, r.isAlone} }
+func (r *response) reportOf(n *node) report {
+	return report{n, r.status, r.clusterID, r.isAlone, r.hasVirtualClock}
+}
 
 func (r report) isForeign(own string) bool {
 	return own != "" && r.clusterID != "" && r.clusterID != own
@@ -86,6 +90,7 @@ func (c *cluster) survey(ctx context.Context) (hasResponse bool) {
 	votes, voters, lines := map[string]int{}, map[string]report{}, []string(nil)
 	for got := range c.probeAll(ctx) {
 		hasResponse = hasResponse || got.status != 0
+		c.noteClock(got)
 		// A node that serves the lookup without an ID runs an older release.
 		if got.clusterID == "" && got.status != 200 && got.status != 301 {
 			continue

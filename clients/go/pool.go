@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// IsValid is called whenever the connection returns to the pool. It always keeps the connection,
-// because the pool would drop it, with its PRAGMAs, without telling the program.
+// IsValid is called whenever the connection returns to the pool. It keeps the connection, because
+// the pool would drop it, with its PRAGMAs, without telling the program. The exception is a sql.Conn that
+// is closed after it has reported the loss of TEMP objects, which would refuse the next user's writes.
 //
 // After db.Exec("BEGIN") the transaction stays open for the next calls, as with SQLite's drivers.
 // It is rolled back if the call that began it has failed, or if its sql.Conn is being closed: the
@@ -18,6 +19,9 @@ import (
 // If the driver cannot tell these cases apart, it rolls back and fails the next statements. They
 // then neither commit by themselves nor vanish in a transaction that the program has given up.
 func (c *conn) IsValid() bool {
+	if temp := &c.stream.temp; temp.hasLost() && len(temp.unreported) == 0 && callingType() == "Conn" {
+		return false
+	}
 	if !c.inTransaction() || c.tx.isPooled {
 		return true
 	}

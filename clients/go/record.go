@@ -17,10 +17,13 @@ package lockstep
 import (
 	"context"
 	"hash/maphash"
+	"time"
 )
 
 const (
+	// These two are the server's. A statement and each argument count their bytes, but at least 8.
 	recordBytesMax = 1 << 20
+	itemBytesMin   = 8
 	// A request repeats its transaction at most this often.
 	repeatsMax = 4
 )
@@ -35,6 +38,7 @@ type record struct {
 	settings []setting
 	bodies   []byte // As sent, so the caller may reuse the memory of its arguments.
 	requests []recordedRequest
+	size     int // It counts towards recordBytesMax.
 	// The counters that the stream lacked before the transaction, that the transaction has taken from
 	// before it, and that it has set.
 	lostCounters, usedCounters, setCounters counters
@@ -49,6 +53,34 @@ type recordedRequest struct {
 	digest          uint64
 }
 
+func (s *statement) recordedSize() int {
+	size := max(itemBytesMin, len(s.sql))
+	for _, arg := range s.args {
+		length := 0
+		switch value := arg.Value.(type) {
+		case string:
+			length = len(value)
+		case []byte:
+			length = len(value)
+		case time.Time:
+			length = len(value.Format(timeLayouts[0]))
+		}
+		size += max(itemBytesMin, length)
+	}
+	return size
+}
+
+// explainTooLarge names the limit in the error of a lost transaction that has outgrown its record.
+func explainTooLarge(answer *reply, err error) {
+	failure := answer.err
+	if err != nil {
+		failure, _ = err.(*Error)
+	}
+	if failure != nil {
+		failure.Message += "; the driver could not repeat the transaction, because its SQL and arguments exceed 1 MiB"
+	}
+}
+
 // record adds a request that has left a transaction open.
 func (s *stream) record(d *delivery, answer *reply) {
 	r := &s.recorded
@@ -60,8 +92,11 @@ func (s *stream) record(d *delivery, answer *reply) {
 			r.deferredBegin = d.statements[0].sql
 		}
 	}
+	for i := range d.statements {
+		r.size += d.statements[i].recordedSize()
+	}
 	// A COMMIT that has failed, or that a failure has skipped, might succeed in a repeat.
-	if len(r.bodies)+len(d.body) > recordBytesMax || (answer.err != nil && (d.mayCommit || answer.err.isFault())) {
+	if r.size > recordBytesMax || (answer.err != nil && (d.mayCommit || answer.err.isFault())) {
 		r.isComplete = false
 	}
 	if r.isComplete {
@@ -88,6 +123,9 @@ func (s *stream) send(ctx context.Context, r request) (reply, error) {
 		d.mayCommitEmpty = d.mayRepeat && r.statements[len(r.statements)-1].verb == verbCommit && !s.recorded.hasChangedRows
 		answer, err := s.deliver(ctx, &d)
 		if !d.isLost || !d.mayRepeat {
+			if d.isLost && s.recorded.size > recordBytesMax {
+				explainTooLarge(&answer, err)
+			}
 			if err == nil && s.inTransaction {
 				s.record(&d, &answer)
 			}

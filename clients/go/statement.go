@@ -36,14 +36,14 @@ type statement struct {
 	parameters   []string // By position: the name with its prefix, or "".
 	setting      setting  // What the statement sets, if anything.
 	mayAddTemp   bool     // It may create a TEMP object or attach a database.
-	tempName     string   // The TEMP object that it creates, or that it may drop.
-	dropsTemp    bool
 	isExclusive  bool     // It is BEGIN EXCLUSIVE.
 	isDeferred   bool     // It is a BEGIN that takes no lock and allows writes.
 	countsRows   bool     // It is an INSERT, UPDATE or DELETE, and so sets the count of changed rows.
 	inserts      bool     // It is an INSERT, and so may set last_insert_rowid().
 	usesCounters counters // Those that it calls before it has changed a row.
 	args         []driver.NamedValue
+
+	mayChangeObjects bool // It is DDL, ATTACH, or about a savepoint.
 }
 
 func splitStatements(text string) (statements []statement, err error) {
@@ -102,9 +102,8 @@ func scanStatement(scanner *sqltext.Scanner, first sqltext.Token) (s statement) 
 	})
 	if first.Is("pragma") {
 		s.classifyPragma(head[:])
-	} else if first.Is("create", "drop") {
-		s.classifyObject(head[:])
 	}
+	s.mayChangeObjects = first.Is("create", "drop", "alter", "attach", "savepoint", "release", "rollback")
 	return s
 }
 

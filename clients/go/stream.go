@@ -141,11 +141,20 @@ func (s *stream) settle(d *delivery, answer *reply) bool {
 		answer.err = nil
 	default:
 		if s.inTransaction {
-			s.abandon(true)
+			s.startAgain(d, d.baton)
 		}
 		return false
 	}
 	return true
+}
+
+// startAgain gives up the stream of a request that continues no transaction. `baton` is the one from
+// before the request. It still has the counters, which a trigger or a default may read.
+func (s *stream) startAgain(d *delivery, baton string) {
+	keepsCounters := s.hasChangedRows && d.mayOpen() && !s.mayHaveTemp
+	if s.abandon(true); keepsCounters {
+		s.baton = baton
+	}
 }
 
 // noteDoubt records whether the failed attempt may have run.
@@ -170,7 +179,7 @@ func (s *stream) prepareRepeat(d *delivery, failure *Error) bool {
 	case isSilent && d.continues:
 		s.cluster.closeStream(s.choice.node, s.baton)
 	case isSilent && (d.mayOpen() || s.mayHaveTemp):
-		s.abandon(true)
+		s.startAgain(d, s.baton)
 	case d.continues && failure.Code == codeExpired:
 		d.mayHaveCommitted = false
 		return false

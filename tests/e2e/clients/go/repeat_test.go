@@ -28,6 +28,37 @@ func TestRepeatHasTheOriginalArgumentsAndConnectionState(t *testing.T) {
 	expect(t, db, "SELECT v FROM repeated ORDER BY rowid", "before 7a1 after0 batch1 batch2")
 }
 
+func TestArgumentsCountByTheirBytesTowardsTheLimit(t *testing.T) {
+	db, p := openProxied(t)
+	for rows, fits := range map[int]bool{64: true, 65: false} {
+		tx := must(db.Begin())
+		for range rows { // Each counts as 22 + 8 + 8,000 + 8,300 bytes, and has far more in JSON.
+			ok(t, errorOf(tx.Exec("SELECT 1 WHERE ?=?+?+0", nil, strings.Repeat("\n", 8000), make([]byte, 8300))))
+		}
+		p.arm(loseResponse, "'lost'", 1)
+		if err := errorOf(tx.Exec("SELECT 'lost'")); fits {
+			ok(t, err)
+		} else {
+			says(t, err, "exceed 1 MiB")
+		}
+		tx.Rollback()
+	}
+}
+
+func TestPoolDiscardsAClosedConnThatHasLostATempTrigger(t *testing.T) {
+	db, p := openProxied(t)
+	run(t, db, "CREATE TABLE watched(n)")
+	conn := must(db.Conn(ctx))
+	run(t, conn, "CREATE TEMP TRIGGER watch AFTER INSERT ON watched BEGIN SELECT 1; END")
+	p.interceptWith(failing("VALUES", 1, 400, "STREAM_EXPIRED", "fault"))
+	for range 2 {
+		says(t, errorOf(conn.ExecContext(ctx, "INSERT INTO watched VALUES(1)")), "lost its TEMP")
+	}
+	ok(t, conn.Close())
+	run(t, db, "INSERT INTO watched VALUES(2)")
+	expect(t, db, "SELECT n FROM watched", "2")
+}
+
 func TestWhatIsNotRepeated(t *testing.T) {
 	run(t, open(t), "CREATE TABLE unrepeated(v, p REFERENCES unrepeated(id) DEFERRABLE INITIALLY DEFERRED, id INTEGER PRIMARY KEY)")
 	defer open(t).Exec("DROP TABLE unrepeated") // A deferred key changes how later tests migrate.
