@@ -76,6 +76,7 @@ export class Call {
   // The texts that have been sent with the key. The first is the current one.
   private readonly texts: [string, ...string[]];
   private key: string | undefined;
+  private hasExpiredKey = false;
   private conflicts = 0;
 
   constructor({ router, session, keys, timeoutMs }: Services, private readonly pipeline: Pipeline) {
@@ -109,7 +110,7 @@ export class Call {
       if (reply.reason === KEY_EXPIRED) {
         if (isInDoubt || (mayHaveRun && !baton)) return this.unknown(reply);
         if (baton) return refusal(400, "STREAM_EXPIRED", "the stream has expired, and its transaction has no effect");
-        this.key = undefined;
+        [this.key, this.hasExpiredKey] = [undefined, true];
       } else if (!this.mayRepeat(reply)) {
         // Only one attempt can run on the stream of a transaction.
         const hasUsedBaton = plan.before.inTransaction && reply.status === 200 && !RETRYABLE_CODES.has(code);
@@ -235,13 +236,13 @@ export class Call {
 
   private async makeKey(node: Node): Promise<string> {
     const { clusterId, keys, pipeline: { plan } } = this;
-    if (plan.mayCommit && !plan.body.baton && keys.isStale(clusterId)) {
+    if ((plan.mayCommit || this.hasExpiredKey) && !plan.body.baton && keys.isStale(clusterId)) {
       const answer = await node.askRole(clusterId).catch((error) => {
         if (error instanceof NetworkError) error.wasSent = false;
         throw error;
       });
       if (!clusterId || answer.clusterId === clusterId) keys.observe(answer);
-      // A key without an index would let a late repeat run twice, so the request waits for a node that responds.
+      // A busy cluster would refuse a key with an old index, so the request waits for a node that responds.
       if (answer.status >= 500 && keys.isStale(clusterId)) {
         const error = new NetworkError(node, `status ${answer.status}`, false);
         error.wasSent = false;

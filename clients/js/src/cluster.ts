@@ -1,6 +1,6 @@
 // The object that an application keeps for its cluster, and the functions that run a transaction again.
 import { Backoff } from "./backoff.js";
-import { CONFLICTS_BEFORE_LOCKING, CONFLICT_CODES, errorCode, isRetryable } from "./errors.js";
+import { CONFLICTS_BEFORE_LOCKING, CONFLICT_CODES, errorCode, isRetryable, outageMs, restateOutage } from "./errors.js";
 import { followChanges } from "./feed.js";
 import type { ChangeOptions, Commit } from "./feed.js";
 import { Keys } from "./keys.js";
@@ -117,11 +117,16 @@ export class Cluster {
   private async repeat<T>(job: (conflicts: number) => Promise<T>, options: RetryOptions): Promise<T> {
     const backoff = new Backoff(checkMilliseconds("timeoutMs", options.timeoutMs ?? this.settings.timeoutMs));
     let conflicts = 0;
+    // The latest attempts have found no node since this time.
+    let outageStart: number | undefined;
     const run = (): Promise<T> => job(conflicts);
     for (;;) {
       try {
         return await (conflicts > 0 ? this.session.linearizably(run) : run());
       } catch (error) {
+        const waitedMs = outageMs(error);
+        if (waitedMs !== undefined && outageStart !== undefined) restateOutage(error, performance.now() - outageStart);
+        outageStart = waitedMs === undefined ? undefined : outageStart ?? performance.now() - waitedMs;
         if (!isRetryable(error) || !await backoff.wait()) throw error;
         if (CONFLICT_CODES.has(errorCode(error) ?? "")) conflicts++;
       }

@@ -25,7 +25,7 @@ export class LockstepError extends Error {
 }
 
 /** Returns the error and its chain of causes, outermost first. */
-export function causesOf(error: unknown): { code?: unknown; message?: unknown }[] {
+export function causesOf(error: unknown): { code?: unknown; message?: unknown; stack?: unknown }[] {
   const chain = [];
   for (let each = error; typeof each === "object" && each !== null && chain.length < CAUSES_MAX;) {
     chain.push(each);
@@ -42,4 +42,22 @@ export function errorCode(error: unknown): string | undefined {
 /** Tells whether the transaction that failed with this error has had no effect, and may succeed if it is run again. */
 export function isRetryable(error: unknown): boolean {
   return RETRYABLE_CODES.has(errorCode(error) ?? "");
+}
+
+const OUTAGE_TIME = /(?<=no node could run the request within )[\d.]+(?= ms)/;
+
+/** Returns for how long the failed request has found no node, if that is what its error says. */
+export function outageMs(error: unknown): number | undefined {
+  const found = causesOf(error).map(({ message }) => OUTAGE_TIME.exec(String(message))).find(Boolean);
+  return found ? Number(found[0]) : undefined;
+}
+
+/** Puts another time into such an error, and into the errors that libraries have wrapped around it. */
+export function restateOutage(error: unknown, milliseconds: number): void {
+  for (const each of causesOf(error)) {
+    for (const name of ["stack", "message"] as const) {
+      const text = each[name];
+      if (typeof text === "string") Reflect.set(each, name, text.replace(OUTAGE_TIME, milliseconds.toFixed()));
+    }
+  }
 }

@@ -27,8 +27,9 @@ export class Keys {
   }
 
   make(clusterId: string): string {
-    return this.index === undefined || !this.knows(clusterId) ? randomUUID()
-      : `lockstep-after.${this.index}.${randomUUID()}`;
+    // Before any response, only index 0 is known to precede the key.
+    const index = this.knows(clusterId) && this.observedAt > -Infinity ? this.index : 0;
+    return index === undefined ? randomUUID() : `lockstep-after.${index}.${randomUUID()}`;
   }
 
   private knows(clusterId: string): boolean {

@@ -126,7 +126,11 @@ export class Plan {
       results[index] = { type: "error", error: this.mayCommit ? { ...unread, code: "OUTCOME_UNKNOWN" } : unread };
     } else if (!unread && failures.every(({ code }) => STATEMENT_ERROR.test(code))) {
       const values = readBack[0]?.response?.result?.step_results;
-      [...this.assigned].forEach((name, at) => pragmas.set(name, String(values?.[at]?.rows?.[0]?.[0]?.value)));
+      [...this.assigned].forEach((name, at) => {
+        // A cluster that ignores a PRAGMA returns no row for it.
+        const value = values?.[at]?.rows?.[0]?.[0]?.value;
+        if (value !== undefined) pragmas.set(name, String(value));
+      });
     }
     // A failed statement may have been the BEGIN, or may have rolled the transaction back.
     const inTransaction = this.state.inTransaction && failures.length === 0 && !unread;

@@ -6,8 +6,8 @@ export type Pragmas = Map<string, string>;
 
 const NAMES = new Set([
   "analysis_limit", "automatic_index", "case_sensitive_like", "count_changes", "foreign_keys", "full_column_names",
-  "ignore_check_constraints", "legacy_alter_table", "query_only", "recursive_triggers", "reverse_unordered_selects",
-  "short_column_names", "trusted_schema",
+  "ignore_check_constraints", "legacy_alter_table", "lockstep_dqs_ddl", "lockstep_dqs_dml", "query_only",
+  "recursive_triggers", "reverse_unordered_selects", "short_column_names", "trusted_schema",
 ]);
 
 export function isConnectionPragma(name: string): boolean {
