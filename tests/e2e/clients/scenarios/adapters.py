@@ -14,6 +14,7 @@ import sys
 from pathlib import Path
 
 from harness import BIN, ROOT, TIMEOUT, Failure, Json
+from requirements import lacks_go, report_skip
 
 HERE = Path(__file__).resolve().parent
 CPP_ADAPTER = BIN / "lockstep-stream-adapter"
@@ -21,6 +22,19 @@ LIBRARY = BIN.parent / "lib/lockstep/libsqlite3.so.0"
 TSCONFIG = {"compilerOptions": {"target": "es2021", "module": "node16", "strict": True, "types": [],
                                 "lib": ["es2021", "dom"], "skipLibCheck": True}}
 PACKAGE = {"name": "lockstep-db", "type": "module", "exports": "./src/index.js"}
+
+
+def is_available(client: str) -> bool:
+    if client == "cpp" and not CPP_ADAPTER.exists():
+        report_skip(f"the C++ client: {CPP_ADAPTER} is missing; run ci/build --all")
+        return False
+    if client == "library" and not LIBRARY.exists():
+        report_skip(f"the SQLite library: {LIBRARY} is missing; run ci/build")
+        return False
+    if client == "typescript" and not shutil.which("tsc"):
+        report_skip("the TypeScript client: tsc is not installed; run ci/setup full-tests")
+        return False
+    return client != "go" or not lacks_go("the Go driver")
 
 
 def build(client: str, folder: Path) -> list[str | Path]:

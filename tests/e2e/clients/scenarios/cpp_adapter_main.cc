@@ -86,6 +86,7 @@ class Adapter {
     ClusterOptions options{.hosts = {}, .node_timeout = duration("node_timeout")};
     for (const std::string_view address : split_node_list(given.text_of("addresses")))
       options.hosts.push_back(parse_host_port(address).value());
+    options.prefers_first = given.text_of("prefer_first") == "true";
     options_.timeout = duration("timeout");
     stream_.reset();
     stream_.emplace(cluster_.emplace(options));

@@ -37,7 +37,8 @@ class Commands:
     def connect(self, options: dict[str, Any]) -> None:
         if options != self.options:
             addresses = ("{addresses}?timeout={timeout}s&node_timeout={node_timeout}s"
-                         "&foreign_keys={foreign_keys:d}").format_map(options)
+                         "&foreign_keys={foreign_keys:d}"
+                         "&prefer_first={prefer_first:d}").format_map(options)
             os.execl(self._lockstep, self._lockstep, "run", f"--database={self._path}={addresses}",
                      "--", sys.executable, "-SB", __file__, self._lockstep, self._path,
                      json.dumps(options))

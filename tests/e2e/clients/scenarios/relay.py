@@ -10,11 +10,13 @@ from dataclasses import dataclass, field
 from harness import TIMEOUT
 
 FAULTS = ("lose request", "delay request", "lose response", "hold response", "bad gateway",
-          "unavailable", "pass", "forward")
+          "unavailable", "too large", "pass", "forward")
 BAD_GATEWAY = b"HTTP/1.1 502 Bad Gateway\r\nContent-Length: 6\r\nConnection: close\r\n\r\n<html>"
 # A node's status 503 usually means that nothing ran, but a proxy's does not.
 UNAVAILABLE = (b"HTTP/1.1 503 Service Unavailable\r\nContent-Length: 16\r\nConnection: close\r\n"
                b"\r\nno server is up\n")
+TOO_LARGE = (b"HTTP/1.1 413 Content Too Large\r\nContent-Length: 6\r\nConnection: close\r\n\r\n"
+             b"<html>")
 KEY_EXPIRED_BODY = b'{"code":"OUTCOME_UNKNOWN","message":"the key may have been dropped"}'
 KEY_EXPIRED = (b"HTTP/1.1 500 Internal Server Error\r\nX-Lockstep-Reason: key-expired\r\n"
                b"Content-Length: %d\r\n\r\n%b" % (len(KEY_EXPIRED_BODY), KEY_EXPIRED_BODY))
@@ -168,7 +170,7 @@ class Relay:
             return True
         if rule.fault == "delay request":
             self._rules.delayed.append((self._target, request))
-        elif rule.fault != "lose request":
+        elif rule.fault not in ("lose request", "too large"):
             node.sendall(request)
             node.recv(65536)
         self._rules.act(rule)
@@ -176,6 +178,8 @@ class Relay:
             client.sendall(BAD_GATEWAY)
         elif rule.fault == "unavailable":
             client.sendall(UNAVAILABLE)
+        elif rule.fault == "too large":
+            client.sendall(TOO_LARGE)
         elif rule.fault == "hold response":
             client.recv(1)
         return False

@@ -16,6 +16,8 @@ REFERENCE = "sqlite3"
 KINDS = {"error", "retryable", "unknown", "cancelled"}
 KEYS = {"name", "steps", "each", "nodes", "flags", "new_server", "cluster_version", "differs",
         "skips"}
+TIMES = re.compile(r"(?:(\d+) times )?(.*)")
+FILLER = re.compile(r"<(\d+) quotes>")
 LINE = re.compile(r"(?:\[(?P<negated>not )?(?P<clients>[a-z ]+)\] +)?"
                   r"(?P<action>.+?)(?: +-> (?P<expected>.+))?")
 
@@ -78,8 +80,15 @@ class Scenario:
 def parse_step(line: str) -> Step:
     found = LINE.fullmatch(line)
     assert found
-    return Step(line, found["action"], found["expected"] or "ok",
+    action = FILLER.sub(lambda count: '"' * int(count[1]), found["action"])
+    return Step(line, action, found["expected"] or "ok",
                 frozenset((found["clients"] or "").split()), bool(found["negated"]))
+
+
+def parse_steps(line: str) -> list[Step]:
+    found = TIMES.fullmatch(line)
+    assert found
+    return [parse_step(found[2])] * int(found[1] or 1)
 
 
 def clients_with_reason(reasons: dict[str, str]) -> frozenset[str]:
@@ -100,7 +109,8 @@ def expand(entry: Json, terms: dict[str, str]) -> Iterator[Scenario]:
         values = {key: value for choice in combination for key, value in choice.items()}
         text = Template(Template(entry["steps"]).safe_substitute(values)).substitute(terms)
         lines = [line.strip() for line in text.splitlines()]
-        steps = [parse_step(line) for line in lines if line and not line.startswith("#")]
+        steps = [step for line in lines if line and not line.startswith("#")
+                 for step in parse_steps(line)]
         if (named := {client for step in steps for client in step.named}) != differs:
             raise ValueError(f"scenario {name!r} has steps for {sorted(named)}, but `differs` "
                              f"gives reasons for {sorted(differs)}")
