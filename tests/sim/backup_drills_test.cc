@@ -10,6 +10,7 @@
 #include "sim/features/backup/identity_drills.h"
 #include "sim/features/backup/key_drill.h"
 #include "sim/features/backup/restore_drills.h"
+#include "sim/features/backup/settings_drill.h"
 #include "sim/features/backup/upload_drills.h"
 #include "sim/world/swarm.h"
 
@@ -87,6 +88,13 @@ TEST(BackupDrills, the_archive_survives_a_backlog_damage_and_old_disks) {
   expect_found(run_backlog_drill, "archive_follower_forgets", "archive loses part of its window");
   expect_found(run_restore_point_drill, "restore_drops_settings",
                "restored cluster has other settings");
+}
+
+TEST(BackupDrills, a_recovery_restores_the_settings_of_its_point) {
+  EXPECT_EQ(first_violation(run_settings_drill, 10), "");
+  for (const char* bug : {"backup_misses_changed_setting", "archive_misses_changed_setting",
+                          "restore_drops_carried_settings"})
+    expect_found(run_settings_drill, bug, "restored cluster has other settings");
 }
 
 TEST(BackupDrills, old_disks_that_repeat_a_term_do_not_cost_the_newer_backup) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "node/archive/cluster_marks.h"
+#include "node/archive/settings_record.h"
 #include "node/archive/target.h"
 #include "sim/clients/final/healed_requests.h"
 #include "sim/features/archive/archive_oracle.h"
@@ -28,6 +29,10 @@ constexpr std::string_view kTwinCluster = "ffffffffffffffffffffffffffffffff";
 
 std::optional<node::ObjectName> archive_name_of(std::string_view key) {
   return node::parse_object_name(key.substr(std::string_view(kArchivePrefix).size()));
+}
+
+std::optional<node::SettingsRecord> settings_record_of(std::string_view key) {
+  return node::parse_settings_record(key.substr(std::string_view(kArchivePrefix).size()));
 }
 
 node::ArchivePolicy draw_archive_policy(Rng& rng) {
@@ -60,8 +65,10 @@ struct SimArchive::Bucket {
       world.violations().report(world.now(), "archive is described wrongly",
                                 fmt::format("{} stored {}, although the cluster has no clone",
                                             world.machine(number).name(), key));
+    if (const auto record = settings_record_of(key); record && next == nullptr)
+      oracle.deleted(*record);
     const auto parsed = archive_name_of(key);
-    if (!parsed) return;  // It is one of the marks of node/archive/cluster_marks.h.
+    if (!parsed) return;  // It is a mark or a record.
     const node::ObjectName& name = *parsed;
     const Machine& machine = world.machine(number);
     if (next == nullptr) {
@@ -125,7 +132,8 @@ struct SimArchive::Bucket {
   void check_restores() {
     RestoreOracle::Objects objects;
     for (const auto& [key, object] : store.objects())
-      objects[key.substr(std::string_view(kArchivePrefix).size())] = object.bytes;
+      if (!settings_record_of(key))
+        objects[key.substr(std::string_view(kArchivePrefix).size())] = object.bytes;
     restores.check(world.now(), objects);
   }
 

@@ -5,12 +5,26 @@
 #include <algorithm>
 #include <string_view>
 
+#include "node/common/settings.h"
+#include "restore/archive/archived_settings.h"
 #include "sim/features/archive/archive.h"
 #include "sim/features/archive/restore_oracle.h"
 #include "sim/machine/store/memory_store.h"
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
+namespace {
+
+std::string settings_in_force(const raft::Membership& membership) {
+  const auto settings = node::settings_of(membership).value_or(node::ClusterSettings{});
+  std::string names;
+  if (settings.stream_foreign_keys) names += ", stream_foreign_keys";
+  if (settings.concurrent_transactions) names += ", concurrent_transactions";
+  if (settings.check_vectors) names += ", check_vectors";
+  return names.empty() ? "none" : names.substr(2);
+}
+
+}  // namespace
 
 Result<std::string> ArchiveOracle::get(const std::string& name) const {
   const auto found = store_.objects().find(kArchivePrefix + name);
@@ -36,13 +50,22 @@ void ArchiveOracle::deleted(const node::ObjectName& name) {
     retired_.insert(name.history);
 }
 
+void ArchiveOracle::deleted(const node::SettingsRecord& record) {
+  const auto bases = list(node::name_prefix(record.history, node::ObjectKind::base));
+  LogIndex& kept = settings_kept_from_[record.history];
+  kept = std::max(
+      kept, bases.empty() ? LogIndex{UINT64_MAX} : node::parse_object_name(bases.back())->first);
+}
+
 void ArchiveOracle::after_step(const node::Node& node) {
   // A restored archive must have the hash that a replica reported. The oracle computes the first
   // from the restored pages, and checks samples of the second against the replica's pages.
   static_assert(excluded("the hashes of replicas"));
   const wire::HashPoint point = node.newest_hash();
   if (point.index == LogIndex{} || !node.core().term_at(point.index)) return;
-  hashes_[node.core().membership_at(point.index).cluster].try_emplace(point.index, point.hash);
+  const raft::Membership& membership = node.core().membership_at(point.index);
+  if (hashes_[membership.cluster].try_emplace(point.index, point.hash).second)
+    settings_[{to_string(membership.cluster), point.index}] = settings_in_force(membership);
 }
 
 void ArchiveOracle::check(TimePoint now) {
@@ -117,7 +140,34 @@ bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& his
                        fmt::format("a restore to index {} ended at {}", point.index->value,
                                    restored->index.value));
   check_hash(now, history, restored->index, hash_of_restored(file.bytes, restored->state));
+  check_settings(now, history, restored->index);
   return true;
+}
+
+void ArchiveOracle::check_settings(TimePoint now, const node::ArchiveHistory& history,
+                                   LogIndex index) {
+  const auto known = settings_.find({std::string(history.cluster()), index});
+  if (known == settings_.end()) return;
+  MemoryStore records;
+  for (const std::string& name : list("settings/")) records.objects["a/" + name] = "";
+  const restore::ArchivedSettings found =
+      restore::find_archived_settings({.store = records, .prefix = "a/"}, {history}, history.name,
+                                      index)
+          .value();
+  // Settings that come without a warning must always be right.
+  if (!found.settings || !found.warning.empty()) {
+    if (is_damaged_ && excluded("damaged archives")) return;
+    if ((index < settings_kept_from_[history.name] || retired_.contains(history.name)) &&
+        excluded("histories that retention deletes"))
+      return;
+  }
+  violations_.judged("archive restores the wrong state");
+  const std::string names = found.settings ? found.settings->names() : "no record";
+  if (names == known->second) return;
+  violations_.report(now, "archive restores the wrong state",
+                     fmt::format("history {} gives the settings '{}' at index {}, where a replica "
+                                 "had '{}'",
+                                 history.name, names, index.value, known->second));
 }
 
 void ArchiveOracle::check_damaged(TimePoint now, node::ArchiveHistory history, LogIndex index) {

@@ -1,15 +1,18 @@
 // ArchiveOracle restores databases from the simulated target. A restore must give the hash that a
 // replica reported at that index. With a damaged or missing object it must give that hash or fail.
+// The archived settings must be those of that replica's log at the index.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/rng.h"
 #include "node/archive/catalog.h"
+#include "node/archive/settings_record.h"
 #include "node/node.h"
 #include "restore/archive/restore.h"
 #include "sim/machine/store/object_store.h"
@@ -24,10 +27,11 @@ class ArchiveOracle {
 
   // A node is about to delete this object.
   void deleted(const node::ObjectName& name);
+  void deleted(const node::SettingsRecord& record);
   // From now on the stored objects may have gaps, and a restore may fail.
   void expect_damage() { is_damaged_ = true; }
 
-  // Records the node's newest hash.
+  // Records the node's newest hash, and its settings there.
   void after_step(const node::Node& node);
   // Looks for gaps, and restores one history at some indexes and at a time.
   void check(TimePoint now);
@@ -43,6 +47,7 @@ class ArchiveOracle {
   void check_damaged(TimePoint now, node::ArchiveHistory history, LogIndex index);
   void check_hash(TimePoint now, const node::ArchiveHistory& history, LogIndex index,
                   std::uint64_t hash);
+  void check_settings(TimePoint now, const node::ArchiveHistory& history, LogIndex index);
 
   Violations& violations_;
   const SimStore& store_;
@@ -51,6 +56,11 @@ class ArchiveOracle {
   // Histories that retention has begun to delete whole. A deposed leader may still add to them.
   std::set<std::string> retired_;
   std::map<ClusterId, std::map<LogIndex, std::uint64_t>> hashes_;
+  // The names of the settings that are on, by the cluster's ID and the index.
+  std::map<std::pair<std::string, LogIndex>, std::string> settings_;
+  // For each history that has lost a settings record to retention, the indexes before this one may
+  // have expired.
+  std::map<std::string, LogIndex> settings_kept_from_;
 };
 
 }  // namespace lockstep::sim

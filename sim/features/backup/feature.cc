@@ -8,6 +8,7 @@
 #include "sim/features/backup/identity_drills.h"
 #include "sim/features/backup/key_drill.h"
 #include "sim/features/backup/restore_drills.h"
+#include "sim/features/backup/settings_drill.h"
 #include "sim/features/backup/undo_command_drill.h"
 #include "sim/features/backup/upload_drills.h"
 #include "sim/features/features.h"
@@ -40,7 +41,8 @@ void run_backup_scenes(World& world) {
                       [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, true); },
                       [](const BackupSite& site, Rng rng) { run_clock_drill(site, rng, false); },
                       run_schedule_drill, run_deposed_leader_drill, run_unusable_backup_drill,
-                      run_restore_race_drill, run_old_disks_drill, run_repeated_term_drill});
+                      run_restore_race_drill, run_old_disks_drill, run_repeated_term_drill,
+                      run_settings_drill});
 }
 
 void run_identity_scenes(World& world) {
@@ -52,7 +54,7 @@ void run_archive_scenes(World& world) {
   run_half_of(world, {run_staging_drill, run_backlog_drill, run_gap_drill, run_resumed_base_drill,
                       run_damage_drill, run_retention_drill, run_forked_history_drill,
                       run_restore_point_drill, run_undo_command_drill, run_undo_command_drill,
-                      run_read_back_drill});
+                      run_read_back_drill, run_settings_drill});
 }
 
 }  // namespace

@@ -95,7 +95,9 @@ class KeyDrill {
                                                   std::string_view part = "") {
     std::set<std::string> ids;
     for (const auto& [key, object] : site_.store().objects())
-      if (key.starts_with(prefix) && key.contains(part)) ids.insert(key_id_of(object));
+      // No restore reads the content of a settings record.
+      if (key.starts_with(prefix) && key.contains(part) && !key.contains("/settings/"))
+        ids.insert(key_id_of(object));
     return ids;
   }
 

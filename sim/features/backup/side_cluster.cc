@@ -65,6 +65,7 @@ node::NodeOptions SideCluster::node_options(std::size_t index, std::uint64_t sta
   options.voter = index < shape_.voters;
   options.archive = archives_[index].get();
   options.database.foreign_keys = shape_.foreign_keys;
+  options.versions.max = shape_.version_max.value_or(options.versions.max);
   const bool is_together = shape_.bootstraps_together && shape_.voters > 1 && options.voter;
   if (is_together) options.expect.members = shape_.voters;
   for (std::size_t i = 0; i < shape_.voters; ++i)

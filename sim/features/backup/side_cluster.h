@@ -44,6 +44,7 @@ class SideCluster final : public MachineHost {
     std::optional<node::ArchivePolicy> archive = {};
     std::string key_file = {};  // Its first content on every node. Empty: no encryption.
     Duration wall_offset{};
+    std::optional<wire::ClusterVersion> version_max = {};  // As if it ran an earlier release.
     std::size_t store_client = 100;  // The store knows the first machine by this number.
   };
 

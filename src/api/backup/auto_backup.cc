@@ -306,8 +306,11 @@ void AutoBackup::compare(const Survey& survey) {
     if (!found->label.cluster.empty()) leadership_->backup_time = found->label.time;
   }
   // A backup that is dated in the future would never pass --max-age.
-  const bool is_current = found && found->label.state == state && found->info.has_current_key &&
-                          !is_ahead_of(found->label.time, plan.label.time);
+  const bool has_state =
+      found && (found->label.state == state ||
+                (LOCKSTEP_BUG(backup_misses_changed_setting) && found->label.state.id == state.id));
+  const bool is_current =
+      has_state && found->info.has_current_key && !is_ahead_of(found->label.time, plan.label.time);
   const bool was_diverted = std::exchange(leadership_->is_diverted, survey.is_diverted);
   if (!is_current && !is_upload_only_ && was_diverted == survey.is_diverted) note_difference(found);
   leadership_->own = plan.is_seen_own ? plan.seen : std::nullopt;
@@ -366,7 +369,9 @@ bool AutoBackup::is_own(const BackupLabel& label) const {
 void AutoBackup::note_difference(const Result<StoredBackup>& found) {
   Leadership& known = *leadership_;
   if (attempt_->plan.is_seen_own) {
-    if (known.has_compared) return;
+    // A backup of release 0.7.0 or earlier may lack only the settings, and is then not late.
+    const BackupState& stored = found->label.state;
+    if (known.has_compared || (!stored.settings && stored.id == database_state().id)) return;
     const Duration age = milliseconds(
         std::max<std::int64_t>(env_.clock.wall().unix_ms - found->label.time.unix_ms, 0));
     known.covered_at = env_.clock.now() - age;
@@ -403,7 +408,11 @@ void AutoBackup::copy() {
     ++counts_.copies;
     // The copy may include later writes, so its ID must not equal the hash of any state. Readers
     // see a commit before the event loop learns that it is applied, so the commit index decides.
-    if (node_->core().commit() > applied) attempt_->plan.label.state.id += "+";
+    // Those writes may have followed a change of the settings, so the label takes the newest ones.
+    if (node_->core().commit() > applied) {
+      attempt_->plan.label.state.id += "+";
+      attempt_->plan.label.state.settings = database_state().settings;
+    }
     upload(std::move(*whole));
   };
   node_->read(node::ReadLevel::linearizable, command.take(), seconds(30), attached_->guard(copied),
@@ -505,8 +514,10 @@ bool AutoBackup::is_attempt_current() const {
 }
 
 BackupState AutoBackup::database_state() const {
+  const node::ClusterSettings settings = cluster_settings(*node_);
   return {.id = fmt::format("{:016x}", node_->newest_hash().hash),
-          .foreign_keys = cluster_settings(*node_).foreign_keys};
+          .foreign_keys = settings.foreign_keys,
+          .settings = node::CarriedSettings::of(settings)};
 }
 
 }  // namespace lockstep::api

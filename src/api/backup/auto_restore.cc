@@ -15,6 +15,7 @@
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "node/archive/target.h"
+#include "node/common/carried_settings.h"
 #include "node/common/lineage.h"
 #include "sql/space_errors.h"
 #include "storage/meta/at_rest.h"
@@ -284,16 +285,58 @@ void AutoRestore::apply_settings(Term term) {
                                   .logged_at = env_.clock.now()});
   const bool enforced = cluster_settings(*node_).foreign_keys;
   if (backup.foreign_keys.value_or(enforced) == enforced || LOCKSTEP_BUG(restore_drops_settings))
-    return read_piece(load);
+    return apply_carried_settings(load);
   const auto recorded = [this, load, enforced](const Status& done) {
     if (!done) return look_later();
     env_.log.write(LogLevel::info, "restore",
                    fmt::format("foreign keys are {}, as in the cluster that made the backup, "
                                "whatever -fk says; POST /settings changes that",
                                enforced ? "not enforced" : "enforced"));
-    read_piece(load);
+    apply_carried_settings(load);
   };
   node_->record_restore(false, backup.foreign_keys, attached_->guard(recorded));
+}
+
+// It also turns settings off, because an earlier leader may have begun with another backup.
+void AutoRestore::apply_carried_settings(const std::shared_ptr<Load>& load) {
+  // In another term, a different leader may have finished the restore.
+  if (node_->core().term() != load->term) return look_later();
+  const std::optional<node::CarriedSettings>& carried = (*fetched_)->settings;
+  if (!carried || LOCKSTEP_BUG(restore_drops_carried_settings)) return read_piece(load);
+  const node::ClusterSettings present = cluster_settings(*node_);
+  const node::CarriedSettings wanted = carried->available_at(present.version);
+  if (wanted == node::CarriedSettings::of(present)) return read_piece(load);
+  const auto changed = [this, load, wanted](const Status& done) {
+    if (!done) return look_later();
+    env_.log.write(LogLevel::info, "restore",
+                   fmt::format("these settings are on, as in the cluster that made the backup: {}. "
+                               "POST /settings changes that",
+                               wanted.names()));
+    read_piece(load);
+  };
+  node_->change_settings(wanted.change_from(present), attached_->guard(changed));
+}
+
+void AutoRestore::report_unrestored_settings() {
+  const FetchedBackup& backup = **fetched_;
+  if (!backup.settings) {
+    // A file of rqlite or of plain SQLite had no such settings.
+    if (backup.source.is_nil()) return;
+    return env_.log.write(
+        LogLevel::warning, "restore",
+        fmt::format("the backup does not record the settings {}, because release 0.7.0 or earlier "
+                    "wrote it, or it is a copy without a label. If the lost cluster had any of "
+                    "them on, set them again with POST /settings",
+                    node::CarriedSettings::all_on().names()));
+  }
+  const wire::ClusterVersion version = cluster_settings(*node_).version;
+  const node::CarriedSettings missing = backup.settings->unavailable_at(version);
+  if (missing == node::CarriedSettings{}) return;
+  env_.log.write(LogLevel::warning, "restore",
+                 fmt::format("these settings of the backup stay off, because cluster version {} "
+                             "lacks them: {}. Upgrade every member, raise the cluster version, and "
+                             "set them with POST /settings",
+                             version, missing.names()));
 }
 
 void AutoRestore::read_piece(const std::shared_ptr<Load>& load) {
@@ -332,6 +375,7 @@ void AutoRestore::loaded() {
   env_.log.write(LogLevel::info, "restore",
                  fmt::format("restored {} bytes from {}", backup.bytes, backup.name));
   ++counts_.restored;
+  report_unrestored_settings();
   warn_of_fixed_choice();
   if (backup.foreign_keys || cluster_settings(*node_).foreign_keys) return finish();
   has_user_schema(*node_, "%REFERENCES%", attached_->guard([this](const Result<bool>& found) {

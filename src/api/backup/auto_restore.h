@@ -92,6 +92,8 @@ class AutoRestore {
   bool write_record(std::shared_ptr<Record>& record, env::StoreWorkers& store,
                     std::string_view place, const std::function<Status(env::ObjectStore&)>& write);
   void apply_settings(Term term);
+  void apply_carried_settings(const std::shared_ptr<Load>& load);
+  void report_unrestored_settings();
   void read_piece(const std::shared_ptr<Load>& load);
   void write_step(const std::shared_ptr<Load>& load);
   void loaded();

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <cstddef>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "base/instruments.h"
 #include "node/common/lineage.h"
 #include "restore/archive/archive_restore.h"
+#include "restore/archive/archived_settings.h"
 #include "sql/backup/origin.h"
 
 namespace lockstep::api {
@@ -74,7 +76,20 @@ Result<FetchedBackup> download_object(env::ObjectStore& store, const std::string
   return fetched;
 }
 
-// As download_object(), but it refuses the backup of a staging copy.
+// The backup may have been replaced since its download. A later one of the same cluster has that
+// cluster's newer settings, which suit its data too. Those of another cluster do not.
+Result<std::optional<node::CarriedSettings>> read_labelled_settings(env::ObjectStore& store,
+                                                                    const std::string& key,
+                                                                    ClusterId source) {
+  const auto info = store.stat(key);
+  if (!info && (info.error().code == Errc::not_found || info.error().code == Errc::refused))
+    return std::nullopt;
+  if (!info) return std::unexpected(info.error());
+  const BackupLabel label = decode_label(info->label);
+  return label.cluster == to_string(source) ? label.state.settings : std::nullopt;
+}
+
+// As download_object(), but it adds the settings, and refuses the backup of a staging copy.
 Result<FetchedBackup> download_undisputed(env::ObjectStore& store, const std::string& name,
                                           const std::string& key,
                                           const std::shared_ptr<env::ScratchFile>& spool,
@@ -83,6 +98,7 @@ Result<FetchedBackup> download_undisputed(env::ObjectStore& store, const std::st
   if (fetched.source.is_nil()) return fetched;
   TRY_ASSIGN(const auto objection, find_objection(store, name, to_string(fetched.source)));
   if (objection) return fail(Errc::refused, *objection);
+  TRY_ASSIGN(fetched.settings, read_labelled_settings(store, key, fetched.source));
   return fetched;
 }
 
@@ -113,9 +129,11 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
       .progress = [&progress](const restore::RestoreProgress& step) {
         return progress.report(step.phase, step.done, step.total);
       }};
-  auto restored = restore::restore_from_archive(
-      source, {.point = options.point, .history = options.history, .follows_clusters = true},
-      *file);
+  auto listing = restore::ArchiveListing::read(source, options.history);
+  const restore::ArchiveSelection selection{
+      .point = options.point, .history = options.history, .follows_clusters = true};
+  auto restored = listing ? restore::restore_from_archive(source, *listing, selection, *file)
+                          : std::unexpected(listing.error());
   if (!restored) {
     Error error = restored.error();
     const bool is_chosen = options.point.index || options.point.time || !options.history.empty();
@@ -130,7 +148,11 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
     piece.resize(count);
     return piece;
   };
-  const restore::RestoredDatabase& state = restored->database;
+  restore::RestoredDatabase& state = restored->database;
+  TRY_ASSIGN(const restore::ArchivedSettings archived,
+             restore::find_archived_settings(source, listing->histories(), restored->history,
+                                             state.index));
+  if (!archived.warning.empty()) state.notes.push_back(archived.warning);
   return FetchedBackup{.name = fmt::format("{} (history {}, index {}, committed at {})",
                                            store.describe(source.prefix), restored->history,
                                            state.index.value, restore::time_text(state.time)),
@@ -138,6 +160,7 @@ Result<FetchedBackup> rebuild_from_archive(env::ObjectStore& store,
                        .bytes = size,
                        .downloaded_bytes = size,
                        .foreign_keys = restored->origin.foreign_keys,
+                       .settings = archived.settings,
                        .source = restored->origin.cluster,
                        .warnings = state.notes};
 }

@@ -12,6 +12,7 @@
 #include "api/backup/service_env.h"
 #include "env/disk.h"
 #include "env/object_store.h"
+#include "node/common/carried_settings.h"
 #include "restore/archive/restore.h"
 
 namespace lockstep::api {
@@ -36,7 +37,9 @@ struct FetchedBackup {
   std::uint64_t bytes = 0;
   std::uint64_t downloaded_bytes = 0;
   bool is_sqlite = true;
+  // These two are nullopt if the backup does not record them.
   std::optional<bool> foreign_keys = {};
+  std::optional<node::CarriedSettings> settings = {};
   ClusterId source = {};  // The cluster whose data it is. It is nil if that is not known.
   std::vector<std::string> warnings = {};
 };

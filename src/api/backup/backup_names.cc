@@ -6,6 +6,7 @@
 #include <charconv>
 #include <chrono>
 #include <cstddef>
+#include <utility>
 
 #include "api/text/go_time.h"
 #include "base/bugs.h"
@@ -21,14 +22,27 @@ std::size_t file_name_at(const std::string& name) {
   return name.rfind('/') + 1;
 }
 
+// `rest` is what follows FOREIGN_KEYS.
+std::optional<node::CarriedSettings> settings_in_label(std::string_view rest) {
+  if (!rest.starts_with(".0.") && !rest.starts_with(".1.")) return std::nullopt;
+  rest.remove_prefix(3);
+  const char* const end = rest.data() + rest.size();
+  std::uint64_t bits = 0;
+  const auto parsed = std::from_chars(rest.data(), end, bits);
+  if (parsed.ec != std::errc{} || (parsed.ptr != end && *parsed.ptr != '.')) return std::nullopt;
+  return node::CarriedSettings::from_bits(bits);
+}
+
 }  // namespace
 
 env::ObjectLabel encode_label(const BackupLabel& label) {
   if (label.cluster.empty()) return {.id = label.state.id, .cluster = {}};
-  return {.id = label.state.id,
-          .cluster = fmt::format("{}.{}.{}.{}.{}.{:d}{}", label.cluster, label.writer,
-                                 label.term.value, label.index.value, label.time.unix_ms,
-                                 label.state.foreign_keys, label.is_ordered ? ".1" : "")};
+  std::string text =
+      fmt::format("{}.{}.{}.{}.{}.{:d}", label.cluster, label.writer, label.term.value,
+                  label.index.value, label.time.unix_ms, label.state.foreign_keys);
+  if (label.is_ordered || label.state.settings) text += label.is_ordered ? ".1" : ".0";
+  if (label.state.settings) text += fmt::format(".{}", label.state.settings->bits());
+  return {.id = label.state.id, .cluster = std::move(text)};
 }
 
 BackupLabel decode_label(const env::ObjectLabel& label) {
@@ -49,7 +63,9 @@ BackupLabel decode_label(const env::ObjectLabel& label) {
   const std::string_view rest(next, end);
   const auto [writer, term, index, time, foreign_keys] = numbers;
   if (time > static_cast<std::uint64_t>(Duration::max() / milliseconds(1))) return unknown;
-  return {.state = {.id = label.id, .foreign_keys = foreign_keys != 0},
+  return {.state = {.id = label.id,
+                    .foreign_keys = foreign_keys != 0,
+                    .settings = settings_in_label(rest)},
           .cluster = std::string(text.substr(0, length)),
           .writer = writer,
           .term = Term{term},

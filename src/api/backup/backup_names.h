@@ -10,8 +10,9 @@
 //   NAME.noticed-ID          no backup, but the record of backup_rivals.h
 //
 // ObjectLabel::id is the database's hash, as in release 0.2.0. ObjectLabel::cluster is
-// "CLUSTER.WRITER.TERM.INDEX.TIME.FOREIGN_KEYS", with decimal numbers; a later release may add
-// fields. ".1" follows if BackupLabel::is_ordered is set.
+// "CLUSTER.WRITER.TERM.INDEX.TIME.FOREIGN_KEYS.IS_ORDERED.SETTINGS", with decimal numbers; a later
+// release may add fields. Releases up to 0.7.0 ignore and omit SETTINGS, and omit an
+// IS_ORDERED of 0.
 //
 // A timestamp is the leader's time, unless an earlier backup has a later one. Then it is the second
 // after that, so that the greatest name is the latest backup whatever the clocks do.
@@ -27,6 +28,7 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "env/object_store.h"
+#include "node/common/carried_settings.h"
 
 namespace lockstep::api {
 
@@ -34,6 +36,7 @@ namespace lockstep::api {
 struct BackupState {
   std::string id;
   bool foreign_keys = false;
+  std::optional<node::CarriedSettings> settings = {};  // Nullopt: the label does not have them.
   friend bool operator==(const BackupState&, const BackupState&) = default;
 };
 

@@ -48,3 +48,7 @@
 {"history_key_drops_successor", "a recovery with a history key ignores that cluster's successor"},
 {"follower_key_unchecked", "a follower with the wrong key file shows no warning"},
 {"archive_read_back_loops", "an idle leader downloads its whole base at every inspection"},
+{"backup_misses_changed_setting", "a changed setting alone causes no new backup"},
+{"archive_misses_changed_setting", "a leader archives later entries under its first settings"},
+{"archive_base_lacks_settings", "a base has no record of the settings, so retention can lose them"},
+{"restore_drops_carried_settings", "a cluster that starts from a backup gets only foreign_keys back"},

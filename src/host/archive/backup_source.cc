@@ -128,8 +128,10 @@ Result<FetchedBackup> BackupSource::download(const env::ObjectSink& sink) const 
   if (has_timestamps_) fetched.time = api::time_in_name(key);
   // The label is read first, so that a backup that is replaced meanwhile cannot seem too new.
   if (const auto info = target_.store->stat(key))
-    if (const api::BackupLabel label = api::decode_label(info->label); !label.cluster.empty())
+    if (const api::BackupLabel label = api::decode_label(info->label); !label.cluster.empty()) {
       fetched.time = label.time;
+      fetched.settings = label.state.settings;
+    }
   TRY(target_.store->get(key, sink));
   return fetched;
 }

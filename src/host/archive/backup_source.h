@@ -9,14 +9,16 @@
 #include "env/disk.h"
 #include "host/archive/progress_line.h"
 #include "host/store/store_config.h"
+#include "node/common/carried_settings.h"
 
 namespace lockstep::host {
 
 struct FetchedBackup {
-  std::string name;                           // Where it came from, for messages.
-  std::uint64_t bytes = 0;                    // Of the SQLite file.
-  std::optional<WallTime> time;               // When it was made, if the target tells.
-  std::optional<std::string> objection = {};  // See api/backup/backup_rivals.h.
+  std::string name;                                    // Where it came from, for messages.
+  std::uint64_t bytes = 0;                             // Of the SQLite file.
+  std::optional<WallTime> time;                        // When it was made, if the target tells.
+  std::optional<std::string> objection = {};           // See api/backup/backup_rivals.h.
+  std::optional<node::CarriedSettings> settings = {};  // From its label.
 };
 
 class BackupSource {

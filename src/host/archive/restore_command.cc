@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,7 +17,9 @@
 #include "host/archive/wall_time.h"
 #include "host/extensions/extension_loader.h"
 #include "node/archive/place.h"
+#include "node/common/carried_settings.h"
 #include "node/common/lineage.h"
+#include "restore/archive/archived_settings.h"
 #include "restore/undo/undo_text.h"
 
 namespace lockstep::host {
@@ -162,6 +165,28 @@ Status print_events(OpenArchive& archive, const restore::ArchiveListing& listing
   return is_complete ? Status{} : fail(Errc::corrupt, "the list of events is incomplete");
 }
 
+// A SQLite file has no place for these settings. Scripts read the standard output.
+void print_carried_settings(std::optional<node::CarriedSettings> settings) {
+  if (!settings || settings == node::CarriedSettings{}) return;
+  std::fflush(stdout);
+  print_restore_message(
+      fmt::format("the cluster had these settings on, which the file does not hold: {}. If you "
+                  "start a cluster from the file, set them with POST /settings",
+                  settings->names()));
+}
+
+// The file is complete, so a failure here is only a warning.
+void print_archived_settings(OpenArchive& archive, const restore::ArchiveListing& listing,
+                             const restore::ArchiveRestore& restored) {
+  const auto found = restore::find_archived_settings(archive.source(), listing.histories(),
+                                                     restored.history, restored.database.index);
+  if (!found)
+    return print_restore_message("warning: cannot read the cluster's settings: " +
+                                 found.error().text);
+  if (!found->warning.empty()) print_restore_message("warning: " + found->warning);
+  print_carried_settings(found->settings);
+}
+
 // Sets `details` if the list of restorable points helps to understand the error.
 Status use_archive(OpenArchive& archive, const RestoreOptions& options, std::string& details) {
   if (options.verify) return verify_archive(archive, options);
@@ -183,6 +208,7 @@ Status use_archive(OpenArchive& archive, const RestoreOptions& options, std::str
              api::escape_controls(options.output), database.index.value,
              restore::time_text(database.time), database.state.pages,
              hex_of(database.state.hash()));
+  print_archived_settings(archive, listing, *restored);
   return {};
 }
 
@@ -197,6 +223,7 @@ Status use_backup(BackupSource& backup, const RestoreOptions& options) {
   if (fetched.objection) print_restore_message("warning: " + *fetched.objection);
   fmt::print("restored {} from the backup {}: {} bytes\n", api::escape_controls(options.output),
              api::escape_controls(fetched.name), fetched.bytes);
+  print_carried_settings(fetched.settings);
   return {};
 }
 

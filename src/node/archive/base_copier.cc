@@ -105,6 +105,10 @@ void BaseCopier::begin() {
     start_ = name;
     start_->kind = ObjectKind::start;
     start_->part = log_part(0, context_.foreign_keys_at(range.index));
+    record_ = {.history = name.history,
+               .first = name.first,
+               .writer = name.writer,
+               .bits = context_.settings_at(range.index).bits()};
     tick();
   });
 }
@@ -148,11 +152,13 @@ void BaseCopier::upload_part() {
 
 void BaseCopier::upload_state(const ObjectName& name) {
   job_.run(
-      [name, state = copy_->state](ArchivePlace& place) {
+      [name, state = copy_->state, record = record_](ArchivePlace& place) -> Status {
+        if (record && !LOCKSTEP_BUG(archive_base_lacks_settings)) TRY(place.put(*record));
         const std::string body = encode_archived_log({.state = state, .entries = {}});
         return place.put(name, encode_object(to_string(name), body));
       },
       [this](const Status&) {
+        record_.reset();
         if (std::exchange(start_, std::nullopt)) return tick();
         CHECK(copy_->pages_read == copy_->state.pages && part_->empty());
         CHECK(shipper_.archived() >= copy_->name.last);

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "node/archive/log_shipper.h"
+#include "node/archive/settings_record.h"
 
 namespace lockstep::node {
 
@@ -44,6 +45,7 @@ class BaseCopier {
   std::optional<LogIndex> resumes_after_;
   std::optional<Copy> copy_;
   std::optional<ObjectName> start_;                                      // Not uploaded yet.
+  std::optional<SettingsRecord> record_;                                 // It precedes `start_`.
   std::shared_ptr<std::string> part_ = std::make_shared<std::string>();  // Not uploaded yet.
   std::function<void(ObjectName)> done_;
   TimePoint reported_at_;

@@ -50,6 +50,11 @@ std::optional<bool> ArchiveContext::foreign_keys_at(LogIndex index) const {
   return settings ? std::optional(settings->foreign_keys) : std::nullopt;
 }
 
+CarriedSettings ArchiveContext::settings_at(LogIndex index) const {
+  return CarriedSettings::of(
+      settings_of(consensus.core().membership_at(index)).value_or(ClusterSettings{}));
+}
+
 HistoryQuery ArchiveContext::history_query(HistorySearch search) const {
   return {.cluster = cluster(),
           .compacted = consensus.core().first_index().prev(),

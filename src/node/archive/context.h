@@ -13,6 +13,7 @@
 #include "node/archive/history_ends.h"
 #include "node/archive/target.h"
 #include "node/common/apply_times.h"
+#include "node/common/carried_settings.h"
 
 namespace lockstep::node {
 
@@ -42,6 +43,8 @@ struct ArchiveContext : ArchiveParts {
   [[nodiscard]] LogIndex end_of_earlier_terms() const;
   // Precondition: the log has `index`, or begins right after it.
   [[nodiscard]] std::optional<bool> foreign_keys_at(LogIndex index) const;
+  // It has the same precondition.
+  [[nodiscard]] CarriedSettings settings_at(LogIndex index) const;
   [[nodiscard]] HistoryQuery history_query(HistorySearch search) const;
   // The furthest history that ends with an entry of this log, or null.
   [[nodiscard]] const HistoryEnd* continuable(const HistoryEnds& found) const;

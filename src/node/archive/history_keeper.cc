@@ -253,8 +253,14 @@ void HistoryKeeper::plan_deletions() {
 }
 
 void HistoryKeeper::delete_more() {
+  const auto last = tail();
   retention_.run(
-      [expiry = expired_.back()](ArchivePlace& place) { return delete_expired(place, expiry); },
+      [expiry = expired_.back(), writer = last ? std::optional(last->writer) : std::nullopt](
+          ArchivePlace& place) -> Result<std::optional<Expiry>> {
+        TRY_ASSIGN(auto rest, delete_expired(place, expiry));
+        if (!rest) TRY(delete_expired_settings(place, expiry, writer));
+        return rest;
+      },
       [this](Result<std::optional<Expiry>> rest) {
         CHECK(!expired_.empty());
         expired_.pop_back();

@@ -94,6 +94,7 @@ void LogShipper::encode_next() {
   while (core.membership_index_at(end.prev()) > first) end = core.membership_index_at(end.prev());
   ApplyTimes::Span span = context_.times.span(first, end, context_.env.clock.wall());
   end = first + span.times.size();
+  follow_settings(first);
   ObjectName name{.history = history_,
                   .kind = ObjectKind::log,
                   .first = first,
@@ -104,6 +105,15 @@ void LogShipper::encode_next() {
   encoding_.read_log(first, end, [this, name, span](std::vector<raft::Entry> entries) {
     start_encoding(name, std::move(entries), span.times);
   });
+}
+
+void LogShipper::follow_settings(LogIndex first) {
+  const CarriedSettings settings = context_.settings_at(first);
+  if (record_) {
+    if (record_->settings() == settings || LOCKSTEP_BUG(archive_misses_changed_setting)) return;
+    writer_ = context_.rng.next();
+  }
+  record_ = {.history = history_, .first = first, .writer = writer_, .bits = settings.bits()};
 }
 
 void LogShipper::start_encoding(const ObjectName& name, std::vector<raft::Entry> entries,
@@ -127,6 +137,8 @@ void LogShipper::start_encoding(const ObjectName& name, std::vector<raft::Entry>
     if (checks_end) unchecked_end_.reset();
     encoded_through_ = object->name.last;
     state_ = object->state;
+    CHECK(record_ && record_->writer == object->name.writer);
+    object->record = *record_;
     encoded_.push_back(std::move(*object));
     advance();
   });
@@ -154,15 +166,20 @@ Result<LogShipper::Encoded> LogShipper::encode(ObjectName name, ArchivedState st
 }
 
 void LogShipper::upload_next() {
-  upload_.run([object = encoded_.front()](
-                  ArchivePlace& place) { return place.put(object.name, *object.bytes); },
-              [this](const Status&) {
-                archived_ = encoded_.front().name.last;
-                context_.known_tail = std::move(encoded_.front().name);
-                encoded_.pop_front();
-                context_.hold_log_after(archived_);
-                advance();
-              });
+  // The record comes first, so that a crash leaves no entry whose settings are unknown.
+  const auto upload = [object = encoded_.front(),
+                       stored = stored_record_](ArchivePlace& place) -> Status {
+    if (stored != object.record) TRY(place.put(object.record));
+    return place.put(object.name, *object.bytes);
+  };
+  upload_.run(upload, [this](const Status&) {
+    stored_record_ = std::move(encoded_.front().record);
+    archived_ = encoded_.front().name.last;
+    context_.known_tail = std::move(encoded_.front().name);
+    encoded_.pop_front();
+    context_.hold_log_after(archived_);
+    advance();
+  });
 }
 
 void LogShipper::check_invariants() const {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "node/archive/context.h"
+#include "node/archive/settings_record.h"
 
 namespace lockstep::node {
 
@@ -43,19 +44,23 @@ class LogShipper {
     ObjectName name;
     std::shared_ptr<const std::string> bytes;  // It is null if the entries do not fit the state.
     ArchivedState state;
+    SettingsRecord record = {};
   };
   static Result<Encoded> encode(ObjectName name, ArchivedState state,
                                 const std::vector<raft::Entry>& entries,
                                 const std::vector<WallTime>& times);
   void advance();
   void encode_next();
+  void follow_settings(LogIndex first);
   void start_encoding(const ObjectName& name, std::vector<raft::Entry> entries,
                       const std::vector<WallTime>& times);
   void upload_next();
 
   ArchiveContext& context_;
   const std::string history_;
-  const std::uint64_t writer_;
+  std::uint64_t writer_;                  // It changes with the settings.
+  std::optional<SettingsRecord> record_;  // That of `writer_`, from its first object on.
+  std::optional<SettingsRecord> stored_record_;
   // Where the history ended at first, until a page entry has shown that this log continues it.
   std::optional<LogIndex> unchecked_end_;
   LogIndex goal_;

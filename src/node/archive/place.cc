@@ -35,6 +35,21 @@ Status ArchivePlace::put(const ObjectName& name, std::string_view bytes) {
   return store_.put(prefix_ + to_string(name), bytes);
 }
 
+Status ArchivePlace::put(const SettingsRecord& record) {
+  const std::string name = to_string(record);
+  return put_mark(name, name + "\n");
+}
+
+Status ArchivePlace::remove(const SettingsRecord& record) {
+  TRY(check_demand());
+  return store_.remove(prefix_ + to_string(record));
+}
+
+Result<std::vector<SettingsRecord>> ArchivePlace::settings_records(const std::string& history) {
+  TRY(check_demand());
+  return list_settings_records(store_, prefix_, history);
+}
+
 Status ArchivePlace::put_mark(std::string_view name, std::string_view text) {
   TRY(check_demand());
   return store_.put(prefix_ + std::string(name), text);

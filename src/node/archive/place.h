@@ -10,6 +10,7 @@
 
 #include "env/object_store.h"
 #include "node/archive/objects.h"
+#include "node/archive/settings_record.h"
 #include "node/common/lineage.h"
 #include "sql/util/lane_locks.h"
 
@@ -35,6 +36,11 @@ class ArchivePlace {
   Result<std::optional<std::string>> read(const ObjectName& name);
   // Likewise for the state in a `base`, `start` or `log` object.
   Result<std::optional<ArchivedState>> read_state(const ObjectName& name);
+
+  Status put(const SettingsRecord& record);
+  Status remove(const SettingsRecord& record);
+  // It lists once.
+  Result<std::vector<SettingsRecord>> settings_records(const std::string& history);
 
   // For the objects of cluster_marks.h. One that is absent, damaged or has an unknown key is empty.
   Status put_mark(std::string_view name, std::string_view text);

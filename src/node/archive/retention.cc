@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <deque>
+#include <set>
 #include <utility>
 
 #include "base/bugs.h"
@@ -117,6 +118,20 @@ Result<std::optional<WallTime>> find_restorable_from(ArchivePlace& place,
   return std::nullopt;
 }
 
+// The objects of one writer have no holes, so no other writer has entries on both sides of `index`.
+Result<std::set<std::uint64_t>> writers_of_entry(ArchivePlace& place, const std::string& history,
+                                                 LogIndex index) {
+  std::set<std::uint64_t> writers;
+  for (int attempt = 0; attempt < kListingAttempts; ++attempt)
+    TRY(place.visit(history, ObjectKind::log, earliest_object_start(index),
+                    [&](const ObjectName& log) {
+                      if (log.first > index) return false;
+                      if (log.last >= index) writers.insert(log.writer);
+                      return true;
+                    }));
+  return writers;
+}
+
 }  // namespace
 
 Result<RetentionPlan> plan_retention(ArchivePlace& place, ClusterId cluster,
@@ -164,6 +179,25 @@ Result<std::optional<Expiry>> delete_expired(ArchivePlace& place, Expiry expiry)
   if (names.size() < kDeletionBatch()) return std::nullopt;
   expiry.deleted_through = to_string(names.back());
   return expiry;
+}
+
+Status delete_expired_settings(ArchivePlace& place, const Expiry& expiry,
+                               std::optional<std::uint64_t> last_writer) {
+  TRY_ASSIGN(auto records, place.settings_records(expiry.history));
+  std::erase_if(records, [&](const SettingsRecord& record) { return record.first > expiry.kept; });
+  if (expiry.kept != kKeepNothing && !records.empty()) {
+    // The last ones stay. They describe the kept base, or stand in if an older release wrote it.
+    const LogIndex last = records.back().first;
+    std::erase_if(records, [&](const SettingsRecord& record) {
+      return record.first == last || record.writer == last_writer;
+    });
+    if (records.empty()) return {};
+    TRY_ASSIGN(const auto writers, writers_of_entry(place, expiry.history, expiry.kept.next()));
+    std::erase_if(records,
+                  [&](const SettingsRecord& record) { return writers.contains(record.writer); });
+  }
+  for (const SettingsRecord& record : records) TRY(place.remove(record));
+  return {};
 }
 
 }  // namespace lockstep::node

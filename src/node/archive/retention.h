@@ -4,6 +4,7 @@
 // been read back intact. An incomplete listing therefore only delays a deletion.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
@@ -35,5 +36,9 @@ Result<RetentionPlan> plan_retention(ArchivePlace& place, ClusterId cluster,
 
 // Deletes at most 1,000 objects, bases first. Returns what remains to be deleted, if anything.
 Result<std::optional<Expiry>> delete_expired(ArchivePlace& place, Expiry expiry);
+// Deletes the settings records that only the expired objects needed. `last_writer` is that of the
+// newest log object, which may get successors.
+Status delete_expired_settings(ArchivePlace& place, const Expiry& expiry,
+                               std::optional<std::uint64_t> last_writer);
 
 }  // namespace lockstep::node

@@ -48,15 +48,15 @@ class MapStore final : public env::ObjectStore {
 // Entry N is committed at second N.
 class ArchiveJobs : public testing::Test {
  protected:
-  std::string add(ObjectKind kind, std::uint64_t first, std::uint64_t last,
-                  std::uint64_t part = 0) {
+  std::string add(ObjectKind kind, std::uint64_t first, std::uint64_t last, std::uint64_t part = 0,
+                  std::uint64_t writer = 7) {
     const std::string name = to_string(ObjectName{.history = history_,
                                                   .kind = kind,
                                                   .first = {first},
                                                   .last = {last},
                                                   .part = part,
                                                   .time = {static_cast<std::int64_t>(last) * 1000},
-                                                  .writer = 7});
+                                                  .writer = writer});
     store_.objects[name] = kind == ObjectKind::log ? "" : encode_object(name, "body");
     return name;
   }
@@ -81,6 +81,24 @@ class ArchiveJobs : public testing::Test {
   ArchivePlace place_{store_, prefix_, demand_};
   std::string history_ = to_string(ClusterId{}) + "-00000001";
 };
+
+TEST_F(ArchiveJobs, a_settings_record_expires_with_the_last_object_of_its_writer) {
+  // The writer of each record is its first index.
+  for (const std::uint64_t first : {1U, 2U, 3U, 4U, 5U, 9U})
+    store_.objects[to_string(SettingsRecord{history_, {first}, first, 0})] = "";
+  add(ObjectKind::log, 5, 8, 0, 2);
+  add(ObjectKind::log, 9, 9, 0, 9);
+  const auto writers_after = [this](LogIndex kept, std::uint64_t last_writer) {
+    EXPECT_TRUE(delete_expired_settings(place_, {history_, kept}, last_writer));
+    const auto records = place_.settings_records(history_).value();
+    std::string writers;
+    for (const SettingsRecord& record : records) writers += std::to_string(record.writer);
+    return writers;
+  };
+  EXPECT_EQ(writers_after({6}, 3), "2359");
+  EXPECT_EQ(writers_after({8}, 9), "59");
+  EXPECT_EQ(writers_after({UINT64_MAX}, 9), "");
+}
 
 TEST_F(ArchiveJobs, the_last_log_object_is_found_from_any_index_without_a_full_listing) {
   add_logs(1, 60'000);
