@@ -14,6 +14,7 @@
 #include "host/cli/patience.h"
 #include "host/extensions/extension_loader.h"
 #include "migration/convert.h"
+#include "node/common/carried_settings.h"
 
 namespace lockstep::host {
 
@@ -118,10 +119,19 @@ void tell_doubts(const migration::Doubts& doubts) {
                  static_cast<unsigned long long>(doubts.count - doubts.told.size()));
 }
 
+// A file from a cluster need not have an origin stamp, so any file may have had settings.
+void print_reset_settings() {
+  std::printf(
+      "The import resets these cluster settings: foreign_keys, %s, preferred_leaders. If the file "
+      "comes from a cluster that used any, set them again with POST /settings.\n",
+      node::CarriedSettings::all_on().names().c_str());
+}
+
 int complete(const ImportSource& source, ImportTarget& target, const std::string& to,
-             bool foreign_keys = false) {
+             bool is_file = false, bool foreign_keys = false) {
   if (const Status same = source.check_unchanged(); !same) return failed(same.error());
   if (const Status finished = target.finish(); !finished) return failed(finished.error());
+  if (is_file) print_reset_settings();
   if (foreign_keys)
     std::puts(
         "The file's cluster enforced foreign keys. Give -fk at the first start to keep that.");
@@ -212,7 +222,8 @@ int import_file(const Line& line, const migration::Options& options) {
   if (!converted)
     return failed({converted.error().code == Errc::invalid ? Errc::refused : converted.error().code,
                    line.from + ": " + converted.error().text});
-  return complete(**source, **target, line.to, origin && origin->foreign_keys.value_or(false));
+  return complete(**source, **target, line.to, true,
+                  origin && origin->foreign_keys.value_or(false));
 }
 
 }  // namespace
