@@ -221,8 +221,8 @@ target_link_libraries(lockstep_stream PUBLIC lockstep_client Boost::json Threads
 add_library(lockstep_stream_sim STATIC EXCLUDE_FROM_ALL ${stream_sources} ${CMAKE_SOURCE_DIR}/src/client/descriptor.cc
             ${CMAKE_SOURCE_DIR}/src/client/confinement.cc)
 lockstep_batch_by_folder(lockstep_stream_sim)
-# lockstep-chaos links both libraries that have this file, so it must be an object of its own in each.
-set_source_files_properties(src/client/descriptor.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# lockstep-chaos links both libraries that have these files, so each must be an object of its own in both.
+set_source_files_properties(src/client/confinement.cc src/client/descriptor.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_link_libraries(lockstep_stream_sim PUBLIC lockstep_base_sim Boost::json)
 # The shell `lockstep`.
 file(GLOB_RECURSE shell_sources CONFIGURE_DEPENDS src/shell/*.cc)
