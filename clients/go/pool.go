@@ -9,8 +9,9 @@ import (
 )
 
 // IsValid is called whenever the connection returns to the pool. It keeps the connection, because
-// the pool would drop it, with its PRAGMAs, without telling the program. The exception is a sql.Conn that
-// is closed after it has reported the loss of TEMP objects, which would refuse the next user's writes.
+// the pool would drop it, with its PRAGMAs, without telling the program. The exception is a connection that
+// has reported the loss of TEMP objects, and would refuse the next user's writes. It is dropped if its
+// connector would create a lost object again, or if its sql.Conn is being closed.
 //
 // After db.Exec("BEGIN") the transaction stays open for the next calls, as with SQLite's drivers.
 // It is rolled back if the call that began it has failed, or if its sql.Conn is being closed: the
@@ -19,7 +20,8 @@ import (
 // If the driver cannot tell these cases apart, it rolls back and fails the next statements. They
 // then neither commit by themselves nor vanish in a transaction that the program has given up.
 func (c *conn) IsValid() bool {
-	if temp := &c.stream.temp; temp.hasLost() && len(temp.unreported) == 0 && callingType() == "Conn" {
+	if temp := &c.stream.temp; temp.hasLost() && len(temp.unreported) == 0 &&
+		(temp.hasLostOfHook() && !c.inTransaction() || callingType() == "Conn") {
 		return false
 	}
 	if !c.inTransaction() || c.tx.isPooled {
@@ -59,6 +61,22 @@ func callingType() (name string) {
 		}
 	}
 	return ""
+}
+
+// isInConnector reports that database/sql is still waiting for the Connect method of a driver.Connector.
+// A program wraps that method, or its driver's Open, to prepare each new connection.
+func isInConnector() bool {
+	var callers [64]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for isInConnect, more := false, true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		if isInConnect && strings.HasPrefix(frame.Function, "database/sql.") {
+			return true
+		}
+		isInConnect = strings.HasSuffix(frame.Function, ".Connect")
+	}
+	return false
 }
 
 // ResetSession tells database/sql that it may keep a connection after a cancelled transaction.

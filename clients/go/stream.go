@@ -92,6 +92,11 @@ func (s *stream) deliver(ctx context.Context, d *delivery) (reply, error) {
 				d.forgetKey()
 				continue
 			}
+		case failure != nil && failure.Code == codeInvalid && failure.isUnsent && d.mayHaveCommitted && !d.continues:
+			// The new stream lacks what the request needs. That is the outcome, once no earlier attempt can commit.
+			if s.useUpKey(ctx, d.key) == nil {
+				d.forgetKey()
+			}
 		case failure != nil:
 		case !s.settle(d, &answer):
 			failure = answer.err

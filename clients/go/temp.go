@@ -14,6 +14,7 @@ import (
 type tempObject struct {
 	kind, name string // The kind is "table", "view" or "trigger".
 	generation int
+	isOfHook   bool // A connector created it, and so a new connection would have it again.
 
 	// These two describe a trigger.
 	table         string
@@ -37,6 +38,10 @@ type tempObjects struct {
 
 func (t *tempObjects) isLost(object tempObject) bool { return object.generation < t.generation }
 func (t *tempObjects) hasLost() bool                 { return slices.ContainsFunc(t.current, t.isLost) }
+
+func (t *tempObjects) hasLostOfHook() bool {
+	return slices.ContainsFunc(t.current, func(each tempObject) bool { return each.isOfHook && t.isLost(each) })
+}
 
 // mayExist reports that the stream may have a TEMP object or an attached database.
 func (t *tempObjects) mayExist() bool {
@@ -161,6 +166,7 @@ func (t *tempObjects) noteCreation(target objectName, words []string) {
 	}
 	// A trigger on a TEMP table is temporary even without that word.
 	if earlier, exists := t.find(target); (target.schema == "temp" || made.isOnTempTable) && (!exists || t.isLost(earlier)) {
+		made.isOfHook = isInConnector()
 		t.current = append(slices.DeleteFunc(slices.Clone(t.current), func(each tempObject) bool { return each == earlier }), made)
 	}
 }

@@ -75,6 +75,21 @@ func TestOnlyLiveTempObjectsAreReportedAsLost(t *testing.T) {
 	}
 }
 
+func TestWriteInDoubtHasADefiniteErrorOnceItsTempObjectsAreLost(t *testing.T) {
+	db, p := openProxied(t)
+	run(t, db, "CREATE TABLE doubted(n)")
+	run(t, db, "CREATE TEMP TABLE scratch(n)")
+	p.arm(delayRequest, "VALUES", 1)
+	p.interceptWith(failing("VALUES", 1, 400, "STREAM_EXPIRED", "fault"))
+	err := errorOf(db.Exec("INSERT INTO doubted VALUES(1)"))
+	says(t, err, "TEMP objects (scratch)")
+	if errors.Is(err, lockstep.ErrOutcomeUnknown) {
+		t.Fatalf("the outcome is reported as unknown: %v", err)
+	}
+	p.late()
+	expect(t, db, "SELECT count(*) FROM doubted", "0")
+}
+
 func TestExpiredKeyIsReplacedOnlyIfNoAttemptMayHaveRun(t *testing.T) {
 	db, p := openProxied(t)
 	run(t, db, "CREATE TABLE expiring(n)")

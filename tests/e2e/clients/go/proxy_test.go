@@ -142,7 +142,7 @@ func (p *proxy) forward(client *http.Transport, address string) http.HandlerFunc
 	}
 }
 
-func openProxied(t *testing.T, options ...string) (*sql.DB, *proxy) {
+func proxiedConfig(t *testing.T, options ...string) (lockstep.Config, *proxy) {
 	p := &proxy{held: make(chan struct{}, 1)}
 	config := must(lockstep.ParseDSN(dsn(options...)))
 	client := &http.Transport{TLSClientConfig: config.TLS}
@@ -153,6 +153,11 @@ func openProxied(t *testing.T, options ...string) (*sql.DB, *proxy) {
 		config.Addresses[i] = server.Listener.Addr().String()
 	}
 	config.TLS = nil
+	return config, p
+}
+
+func openProxied(t *testing.T, options ...string) (*sql.DB, *proxy) {
+	config, p := proxiedConfig(t, options...)
 	db := openConfig(t, config)
 	db.SetMaxOpenConns(1)
 	ok(t, db.Ping())

@@ -3,6 +3,9 @@
 package drivertests
 
 import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
 	"fmt"
 	"net/http"
 	"strings"
@@ -57,6 +60,41 @@ func TestPoolDiscardsAClosedConnThatHasLostATempTrigger(t *testing.T) {
 	ok(t, conn.Close())
 	run(t, db, "INSERT INTO watched VALUES(2)")
 	expect(t, db, "SELECT n FROM watched", "2")
+}
+
+// hookedConnector creates a TEMP trigger on each new connection.
+type hookedConnector struct{ driver.Connector }
+
+func (h hookedConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := h.Connector.Connect(ctx)
+	if err == nil {
+		_, err = conn.(driver.ExecerContext).ExecContext(ctx,
+			"CREATE TEMP TRIGGER copy AFTER INSERT ON hooked BEGIN INSERT INTO copies VALUES(new.n); END", nil)
+	}
+	return conn, err
+}
+
+func TestPoolReplacesAConnectionThatHasLostItsConnectorsTrigger(t *testing.T) {
+	plain := open(t)
+	config, p := proxiedConfig(t)
+	run(t, plain, "CREATE TABLE hooked(n); CREATE TABLE copies(n)")
+	db := sql.OpenDB(hookedConnector{must(lockstep.NewConnector(config))})
+	defer db.Close()
+	run(t, db, "INSERT INTO hooked VALUES(1)")
+	p.interceptWith(failing("VALUES", 1, 400, "STREAM_EXPIRED", "fault"))
+	says(t, errorOf(db.Exec("INSERT INTO hooked VALUES(2)")), "lost its TEMP")
+	run(t, db, "INSERT INTO hooked VALUES(3)")
+	expect(t, plain, "SELECT n FROM copies", "1 3")
+}
+
+func TestPoolKeepsRefusingWithoutATriggerThatNoConnectorCreates(t *testing.T) {
+	db, p := openProxied(t)
+	run(t, db, "CREATE TABLE unhooked(n)")
+	run(t, db, "CREATE TEMP TRIGGER watch AFTER INSERT ON unhooked BEGIN SELECT 1; END")
+	p.interceptWith(failing("VALUES", 1, 400, "STREAM_EXPIRED", "fault"))
+	for range 3 {
+		says(t, errorOf(db.Exec("INSERT INTO unhooked VALUES(1)")), "lost its TEMP")
+	}
 }
 
 func TestWhatIsNotRepeated(t *testing.T) {
