@@ -22,7 +22,7 @@ Result<std::vector<SocketAddress>> resolve(const HostPort& address);
 
 // Makes resolve() remember its last result for each of these names. It returns that result only if
 // the process has entered a chroot since this call, and the name cannot be resolved there. Anywhere
-// else, an old address could belong to a stranger by now.
+// else, an old address could belong to another host by now.
 //
 // If the process may enter a chroot, this resolves the names at once, and waits up to a second for
 // that. The caller must have blocked signals, because it starts threads.
