@@ -93,7 +93,8 @@ void Core::State::form_cluster(const Membership& membership, Effects& out) {
 
 TimePoint Core::State::next_deadline() const {
   if (!leading_) return may_campaign() && !elections_held_ ? election_deadline_ : kNever;
-  TimePoint next = std::min({leading_->heartbeat_at, leading_->quorum_check_at, next_round_at()});
+  TimePoint next = std::min(
+      {leading_->heartbeat_at, leading_->quorum_check_at, next_round_at(), ask_spare_voters_at()});
   if (leading_->transfer) next = std::min(next, leading_->transfer->give_up_at);
   return next;
 }
@@ -110,6 +111,7 @@ void Core::State::on_leader_deadline(Effects& out) {
   if (now_ >= leading_->quorum_check_at) check_quorum(out);
   if (!leading_) return;
   start_round(out);
+  if (now_ >= ask_spare_voters_at()) ask_spare_voters();
   auto& handover = leading_->transfer;
   if (handover && now_ >= handover->give_up_at) handover.reset();
   if (now_ < leading_->heartbeat_at) return;

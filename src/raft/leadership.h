@@ -20,6 +20,7 @@ struct ReadRound {
   LogIndex index;  // commit when it began
   TimePoint began;
   std::vector<RequestId> reads;
+  TimePoint ask_spare_voters_at = kNever;  // kNever once all voters have been asked
 };
 
 // Linearizable reads (6.4): `waiting` shares the next round. The reads are bounded by the host,
@@ -28,6 +29,8 @@ struct Reads {
   std::vector<RequestId> waiting;
   std::deque<ReadRound> under_way;  // oldest first
   std::uint64_t round = 0;          // the newest; echoed by replies
+  // How long the last confirmed round took.
+  Duration round_trip = Duration::max();
 };
 
 struct Transfer {

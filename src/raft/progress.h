@@ -51,6 +51,18 @@ class Progress {
   void want_notice() { notice_wanted_ = true; }
   bool take_notice() { return std::exchange(notice_wanted_, false); }
 
+  // An empty append with this commit index has left. It commits only entries that the member has.
+  void noticed(TimePoint now, LogIndex commit) { notice_ = {now, std::min(commit, match_)}; }
+  // Whether an empty append has given the member this commit index after `since`. Appends with
+  // entries do not count, because they can wait for the disk or behind a large transfer.
+  [[nodiscard]] bool was_noticed(TimePoint since, LogIndex commit) const {
+    return replicating() && notice_.at > since && notice_.commit >= commit;
+  }
+
+  // A member is quick if its answer helped to confirm the last read round. Other voters are spare.
+  void round_confirmed(std::uint64_t round) { is_quick_ = round_ >= round; }
+  [[nodiscard]] bool is_quick() const { return is_quick_; }
+
   // A read at the member waits for `index` to commit.
   void awaits(LogIndex index) { awaited_ = std::max(awaited_, index); }
   // An append with this commit index has left. It says nothing of entries that were not sent.
@@ -86,6 +98,10 @@ class Progress {
     LogIndex end;
     std::uint64_t bytes;
   };
+  struct Notice {
+    TimePoint at;
+    LogIndex commit;
+  };
   enum class Feed : std::uint8_t { probe, replicate, image };
   void stop_feeding(Feed feed, LogIndex next);
   void replicate();
@@ -97,6 +113,8 @@ class Progress {
   Feed feed_ = Feed::probe;
   bool probe_sent_ = false;
   bool notice_wanted_ = false;
+  bool is_quick_ = false;
+  Notice notice_{};     // the newest
   LogIndex probe_end_;  // one past the entries that the probe carried; 0 if it carried none
   std::uint64_t probe_bytes_ = 0;
   std::deque<Inflight> inflight_;  // bounded by Options::inflight_bytes_max

@@ -1,9 +1,19 @@
 // Linearizable reads without the log (ReadIndex, 6.4). A quorum round serves all reads that were
 // queued before it began, and rounds may overlap. The read of a member that forms a quorum with the
-// leader needs no round.
+// leader needs no round. A round spares the members that it does not need; see ask_members().
 #include "raft/state.h"
 
 namespace lockstep::raft {
+namespace {
+
+// Under a read load every member hears from the leader this often, so `freshness` can be short.
+constexpr Duration kReadNoticeInterval = milliseconds(10);
+// The spare voters are asked after two round trips and this margin.
+constexpr Duration kSpareVoterMargin = milliseconds(1);
+// On slower links all voters are asked at once, so a dead one never costs a read more than 5 ms.
+constexpr Duration kSparingRoundTripMax = milliseconds(2);
+
+}  // namespace
 
 bool Core::State::own_term_committed() const {
   return log_.term_at(commit_) == hard_.term;
@@ -59,8 +69,45 @@ void Core::State::start_round(Effects& out) {
                              .index = commit_,
                              .began = now_,
                              .reads = std::exchange(reads.waiting, {})});
-  notify_all();  // every append carries the round; heartbeats repeat it if it is lost
+  ask_members(reads.under_way.back());
   finish_round(out);
+}
+
+// Every append carries the round, and heartbeats repeat it if it is lost. A message also gives its
+// receiver the commit index and keeps it fresh, so only a member that needs neither is skipped.
+void Core::State::ask_members(ReadRound& round) {
+  const Reads& reads = leading_->reads;
+  const bool may_spare_voters = reads.round_trip <= kSparingRoundTripMax;
+  for (auto& [id, progress] : leading_->progress) {
+    const bool votes = membership().is_voter(id);
+    const bool is_needed = votes && (!may_spare_voters || progress.is_quick());
+    const bool is_current = progress.was_noticed(now_ - kReadNoticeInterval, commit_) ||
+                            LOCKSTEP_BUG(read_round_starves_replica);
+    if (is_needed || !is_current) {
+      progress.want_notice();
+    } else if (votes && !LOCKSTEP_BUG(spare_voter_never_asked)) {
+      round.ask_spare_voters_at = now_ + 2 * reads.round_trip + kSpareVoterMargin;
+    }
+  }
+}
+
+TimePoint Core::State::ask_spare_voters_at() const {
+  TimePoint first = kNever;
+  for (const ReadRound& round : leading_->reads.under_way)
+    first = std::min(first, round.ask_spare_voters_at);
+  return first;
+}
+
+// The messages carry the newest round, whose answers confirm all rounds under way.
+void Core::State::ask_spare_voters() {
+  for (ReadRound& round : leading_->reads.under_way) round.ask_spare_voters_at = kNever;
+  for (auto& [id, progress] : leading_->progress)
+    if (membership().is_voter(id)) progress.want_notice();
+}
+
+void Core::State::note_confirmed(const ReadRound& confirmed) {
+  leading_->reads.round_trip = now_ - confirmed.began;
+  for (auto& [id, progress] : leading_->progress) progress.round_confirmed(confirmed.number);
 }
 
 // An answer to a later round was also given after this one began.
@@ -81,6 +128,7 @@ void Core::State::finish_round(Effects& out) {
   while (!rounds.empty() && is_confirmed(rounds.front().number)) {
     const ReadRound round = std::move(rounds.front());
     rounds.pop_front();
+    note_confirmed(round);
     for (const RequestId id : round.reads) out.reads.push_back({id, round.index});
     if (LOCKSTEP_BUG(round_confirms_later_round) && !rounds.empty())
       rounds.front().number = round.number;

@@ -123,6 +123,7 @@ void Core::State::send_notice(const NodeId& to, Progress& progress, Effects& out
               .count = 0,
               .entries = {}});
   if (progress.probing()) progress.sent(now_, progress.next(), 0);
+  progress.noticed(now_, commit_);
   progress.told(commit_);
 }
 

@@ -124,6 +124,11 @@ struct Core::State {
   [[nodiscard]] TimePoint next_round_at() const;
   [[nodiscard]] bool is_confirmed(std::uint64_t round) const;
   void start_round(Effects& out);
+  // Chooses the members that hear of a new round at once.
+  void ask_members(ReadRound& round);
+  [[nodiscard]] TimePoint ask_spare_voters_at() const;
+  void ask_spare_voters();
+  void note_confirmed(const ReadRound& confirmed);
   void finish_round(Effects& out);
   void refuse_reads(Effects& out);
   [[nodiscard]] bool own_term_committed() const;
