@@ -33,15 +33,16 @@ void Connection::add_position() {
   request_ = position_.added_to(std::move(request_));
   const std::optional<LogIndex> index = position_.index();
   if (!index) return;
-  if (!rng_.chance(1, 8)) {
+  if (!rng_.chance(1, 4)) {
     delivery_.oldest = *index;
     return;
   }
   // Each of these must make the reads of the request linearizable.
   const std::string& cluster = position_.cluster();
   request_.headers.back().second =
-      one_of<std::string>(rng_, {std::string(cluster.size(), 'f') + ".1", cluster + ".4000000000",
-                                 cluster + ".0", cluster + ".1x", "1"});
+      rng_.chance(1, 2) ? std::string(cluster.size(), 'f') + ".1"
+                        : one_of<std::string>(rng_, {cluster + ".4000000000", cluster + ".0",
+                                                     cluster + ".1x", "1"});
 }
 
 // A wrong read shows only at a node that has not applied what the client has seen.
