@@ -59,7 +59,7 @@ foreach(script ${generated_pages})
   lockstep_ci_test(docs.${name} 2 ${script} --check)
 endforeach()
 lockstep_ci_test(docs.readme_and_api 5 ci/docs/run_examples.py --from-checkout README.md docs/reference/hrana.md
-                 docs/reference/http-api.md docs/guide/vectors.md)
+                 docs/reference/http-api.md docs/guide/vectors.md docs/guide/transactions.md)
 lockstep_ci_test(docs.point_in_time_recovery 5 ci/docs/run_examples.py docs/operations/point-in-time-recovery.md)
 lockstep_ci_test(docs.copies 5 ci/docs/run_examples.py docs/operations/copies.md)
 lockstep_ci_test(docs.several_clusters 5 ci/docs/run_examples.py docs/operations/several-clusters.md)
