@@ -30,7 +30,7 @@ type Commit struct {
 	Events []Event `json:"events"`
 }
 
-// Event is one change. docs/guide/changes.md says which fields each Op has.
+// Event is one change. docs/reference/changes.md says which fields each Op has.
 type Event struct {
 	Op       string `json:"op"` // INSERT, UPDATE, DELETE, SCHEMA, LOAD or GAP.
 	Table    string `json:"table"`
