@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "client/answer_parser.h"
-#include "client/stream/pipeline.h"
+#include "client/stream/reply_reader.h"
 #include "shell/output/results.h"
 
 namespace client = lockstep::client;

@@ -2,8 +2,12 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
+#include <tuple>
 #include <vector>
+
+#include "client/stream/reply_reader.h"
 
 namespace lockstep::client {
 namespace THIS_FILE {
@@ -75,6 +79,94 @@ TEST(ReplyReader, refuses_a_response_that_does_not_fit_its_request) {
   EXPECT_FALSE(
       read_bytewise(response(R"({"cols":[{}],"rows":[[{"type":"integer","value":"x"}]]})")));
   EXPECT_FALSE(read_bytewise(R"({"results":[]})", 0));
+}
+
+TEST(ReplyReader, refuses_every_truncated_response) {
+  const std::string body =
+      "[[{\"type\":\"null\"}]]\n" + response(R"({"cols":[{"name":"a"}],"rows":[]})");
+  EXPECT_TRUE(read_bytewise(body + " \r\n"));
+  EXPECT_FALSE(read_bytewise(body + "{}"));
+  for (std::size_t size = 0; size < body.size(); ++size)
+    EXPECT_FALSE(read_bytewise(body.substr(0, size))) << size;
+}
+
+TEST(ReplyReader, takes_the_members_of_a_response_in_any_order_and_skips_unknown_ones) {
+  const auto reply = read_bytewise(
+      R"({"new":{"baton":"x","cols":[],"rows":[1],"results":[]},"results":[)"
+      R"({"response":{"total_changes":"3","changes":"2","last_insert_rowid":"1",)"
+      R"("is_autocommit":false,"used_writer":true}},)"
+      R"({"response":{"result":{"last_insert_rowid":"7","rows":[[{"type":"null"}]],)"
+      R"("affected_row_count":12,"cols":[{"decltype":"INT","new":{"name":"x"},"n\u0061me":"a",)"
+      R"("name":"b"}]},"type":"execute"},"new":[{"error":{}}]},)"
+      R"({"response":{"is_autocommit":true}}],)"
+      R"("stamps":{"0":"s","x":"y"},"ticket":"t","fixed_time":true,"schema_version":"5","baton":"b"})");
+  ASSERT_TRUE(reply) << reply.error().text;
+  EXPECT_TRUE(reply->is_ok() && reply->has_run && reply->in_transaction && reply->has_fixed_time);
+  EXPECT_EQ(reply->used_writer, true);
+  EXPECT_EQ(reply->baton, "b");
+  EXPECT_EQ(reply->ticket, "t");
+  EXPECT_EQ(reply->stamps, (std::map<std::size_t, std::string>{{0, "s"}}));
+  EXPECT_EQ(reply->schema_version, 5);
+  const Counters counters = reply->counters.value_or(Counters{});
+  EXPECT_EQ(std::tuple(counters.last_insert_rowid, counters.changes, counters.total_changes),
+            std::tuple(1, 2, 3));
+  const StatementResult& result = reply->results.at(0);
+  EXPECT_EQ(result.changes, 12);
+  EXPECT_EQ(result.last_insert_rowid, 7);
+  ASSERT_EQ(result.columns.size(), 1U);
+  EXPECT_EQ(result.columns[0].name, "a");
+  EXPECT_EQ(result.columns[0].declared_type, "INT");
+}
+
+TEST(ReplyReader, leaves_out_what_an_old_server_does_not_tell) {
+  const auto reply =
+      read_bytewise(R"({"baton":null,"results":[{"response":{"is_autocommit":true}}]})", 0);
+  ASSERT_TRUE(reply) << reply.error().text;
+  EXPECT_TRUE(reply->has_run);
+  EXPECT_FALSE(reply->baton || reply->used_writer || reply->counters || reply->schema_version);
+}
+
+TEST(ReplyReader, reads_a_description) {
+  const auto reply = read_bytewise(response(
+      R"({"params":[{"name":null},{"name":":a"}],"is_explain":false,"is_readonly":true,"cols":[)"
+      R"({"name":"c","decltype":null,"database":"main","table":"t","origin":"o"},{"name":"1"}]})"));
+  ASSERT_TRUE(reply) << reply.error().text;
+  const StatementResult& result = reply->results.at(0);
+  EXPECT_EQ(result.parameters, (std::vector<std::string>{"", ":a"}));
+  EXPECT_TRUE(result.is_read_only && !result.is_explain);
+  std::string columns;
+  for (const Column& each : result.columns)
+    for (const auto& text : {each.name, each.declared_type, each.database, each.table, each.origin})
+      columns += text + ',';
+  EXPECT_EQ(columns, "c,,main,t,o,1,,,,,");
+}
+
+TEST(ReplyReader, keeps_the_first_error_and_the_results_before_it) {
+  const auto reply = read_bytewise(
+      R"({"results":[{"response":{"result":{"step_errors":[null,)"
+      R"({"message":"m","code":"SQLITE_CONSTRAINT","extended_code":2067},null],)"
+      R"("last_insert_rowid":"9","step_results":[{"cols":[],"affected_row_count":1},null,null]}}},)"
+      R"({"response":{"result":{"cols":[]},"type":"describe"}},)"
+      R"({"error":{"message":"later","code":"SQLITE_ERROR"}},)"
+      R"({"response":{"is_autocommit":true}}]})",
+      4);
+  ASSERT_TRUE(reply) << reply.error().text;
+  EXPECT_TRUE(reply->has_run && reply->code == Code::sqlite_constraint);
+  EXPECT_EQ(reply->message, "m");
+  EXPECT_EQ(reply->extended_code, 2067);
+  ASSERT_EQ(reply->results.size(), 1U);
+  EXPECT_EQ(reply->results[0].changes, 1);
+  EXPECT_FALSE(reply->results[0].last_insert_rowid);
+}
+
+TEST(ReplyReader, tells_a_refused_request_from_a_foreign_body) {
+  const auto reply = read_bytewise(R"({"message":"","code":"STREAM_EXPIRED"})");
+  ASSERT_TRUE(reply) << reply.error().text;
+  EXPECT_TRUE(reply->code == Code::stream_expired && !reply->has_run);
+  for (const char* const body :
+       {"null", "\"a\"", "{}", " []", "[]\n", R"({"message":"m"})", R"({"code":"STREAM_EXPIRED"})",
+        R"({"results":[{"error":null},{"response":{"is_autocommit":true}}]})"})
+    EXPECT_FALSE(read_bytewise(body)) << body;
 }
 
 Result<Reply> read_cell(const std::string& cell) {

@@ -5,6 +5,7 @@
 
 #include "base/bugs.h"
 #include "base/outcome_texts.h"
+#include "client/stream/reply_reader.h"
 #include "client/waiter.h"
 
 namespace lockstep::client {

@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -44,22 +43,7 @@ class JsonReader {
   // taken, and is no part of what contains it.
   using Taker = std::function<bool(const Place&, Json&)>;
 
-  // Gets the elements of an array piece by piece, and they stay out of the tree. The depth of an
-  // element is 0, and that of its own members, keys and elements is 1.
-  class Sink {
-   public:
-    virtual ~Sink() = default;
-    virtual void open(Json::Kind kind, std::size_t depth) = 0;
-    virtual void close(std::size_t depth) = 0;
-    virtual void key(std::string_view name, std::size_t depth) = 0;
-    // A scalar's text comes in one or more parts.
-    virtual void scalar(Json::Kind kind, std::string_view part, std::size_t depth) = 0;
-  };
-
   explicit JsonReader(Taker taker = {});
-  // `sink` outlives it, and gets the elements of each array whose key is `key`. Without a key, it
-  // gets those of the outermost array.
-  JsonReader(Sink& sink, std::optional<std::string> key, Taker taker = {});
   ~JsonReader();
   JsonReader(const JsonReader&) = delete;
   JsonReader& operator=(const JsonReader&) = delete;
@@ -70,9 +54,8 @@ class JsonReader {
   Result<Json> finish();
 
  private:
-  class Handler;
-  struct Impl;
-  std::unique_ptr<Impl> impl_;
+  class Builder;
+  std::unique_ptr<Builder> builder_;
 };
 
 Result<Json> parse_json(std::string_view text);

@@ -1,5 +1,5 @@
-// Writes the requests that a stream sends to /v3/pipeline, and reads their responses as they
-// arrive (docs/reference/hrana.md). The reader's fuzz target is fuzz_answer.
+// The requests that a stream sends to /v3/pipeline (docs/reference/hrana.md), and what their
+// responses say. reply_reader.h reads the responses.
 #pragma once
 
 #include <cstdint>
@@ -10,9 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/text/json_string.h"
 #include "client/stream/error_code.h"
-#include "client/stream/json.h"
-#include "client/stream/row_decoder.h"
 #include "client/stream/spool.h"
 #include "client/stream/statement.h"
 
@@ -92,32 +91,6 @@ struct Pipeline {
   std::string body;
   std::size_t statement_count;
   bool may_commit_empty = false;  // If it commits no change, its key need not be stored.
-};
-
-// Reads the body of one response, in pieces of any size.
-class ReplyReader {
- public:
-  explicit ReplyReader(std::size_t statement_count);
-
-  // Errc::no_space: the rows cannot be kept. Any other error: the body is not such a response.
-  Status put(std::string_view bytes);
-  Result<Reply> finish();
-
- private:
-  bool take(const Json& value);
-  Status add_result(const Json& result);
-  Status join_parts(StatementResult& last);
-
-  const std::size_t statement_count_;
-  Status status_;
-  Spool parts_;
-  RowDecoder part_decoder_{parts_, status_};
-  std::optional<JsonReader> part_;  // It reads a line of rows that precedes the response proper.
-  bool is_past_parts_ = false;
-  Spool rows_;  // Those of the result that is being read.
-  RowDecoder decoder_{rows_, status_};
-  JsonReader reader_;
-  std::vector<StatementResult> results_;
 };
 
 }  // namespace lockstep::client

@@ -14,16 +14,17 @@
 namespace lockstep::client {
 
 // The elements that it gets must be rows, which are arrays of Hrana's values.
-class RowDecoder final : public JsonReader::Sink {
+class RowDecoder {
  public:
   // Both outlive it. The first error goes to `status`, and then no more rows are added. It is
   // Errc::invalid for a malformed row, or an error of Spool::add().
   RowDecoder(Spool& rows, Status& status) : rows_(rows), status_(status) {}
 
-  void open(Json::Kind kind, std::size_t depth) override;
-  void close(std::size_t depth) override;
-  void key(std::string_view name, std::size_t depth) override;
-  void scalar(Json::Kind kind, std::string_view part, std::size_t depth) override;
+  // These get the events of a JsonSink. The depth of a row is 0, and that of its values is 1.
+  void open(Json::Kind kind, std::size_t depth);
+  void close(std::size_t depth);
+  void key(std::string_view name, std::size_t depth);
+  void scalar(Json::Kind kind, std::string_view part, std::size_t depth);
 
  private:
   enum Member : unsigned char { type, value, base64, other };

@@ -10,6 +10,7 @@
 #include "client/stream/backoff.h"
 #include "client/stream/cluster.h"
 #include "client/stream/pipeline.h"
+#include "client/stream/reply_reader.h"
 #include "shell/session/cluster_sender.h"
 #include "shell/session/session.h"
 

@@ -5,6 +5,7 @@
 
 #include "base/outcome_texts.h"
 #include "base/text/sql_tokens.h"
+#include "client/stream/reply_reader.h"
 #include "shell/sql/shown.h"
 #include "shell/util/statement_text.h"
 #include "shell/util/text.h"
