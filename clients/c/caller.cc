@@ -1,11 +1,10 @@
 #include "caller.h"
 
-#include <unistd.h>
-
 #include <exception>
 #include <utility>
 
 #include "background.h"
+#include "client/process_id.h"
 #include "handles.h"
 #include "open_sessions.h"
 
@@ -26,7 +25,7 @@ Verdict unknown_after_handler() {
 }  // namespace
 
 Caller::Caller(sqlite3* db, std::shared_ptr<Session> session)
-    : db_(db), session_(std::move(session)), process_(::getpid()) {
+    : db_(db), session_(std::move(session)), process_(client::current_process()) {
   add_session(session_);
 }
 
@@ -70,8 +69,8 @@ int Caller::unlocked(Call call) {
 }
 
 void Caller::check_process() {
-  if (process_ == ::getpid()) return;
-  process_ = ::getpid();
+  if (process_ == client::current_process()) return;
+  process_ = client::current_process();
   is_orphan_ = is_orphan_ || pending_ || session_->is_in_use();
   pending_.reset();
 }

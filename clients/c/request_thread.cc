@@ -1,13 +1,12 @@
 #include "request_thread.h"
 
-#include <unistd.h>
-
 #include <condition_variable>
 #include <mutex>
 #include <thread>
 #include <utility>
 
 #include "background.h"
+#include "client/process_id.h"
 
 namespace lockstep::library {
 
@@ -19,7 +18,7 @@ struct RequestThread::Shared {
 };
 
 RequestThread::~RequestThread() {
-  if (!shared_ || process_ != ::getpid()) return;
+  if (!shared_ || process_ != client::current_process()) return;
   const BlockedSignals blocked;
   const std::scoped_lock lock(shared_->mutex);
   shared_->is_closed = true;
@@ -28,7 +27,7 @@ RequestThread::~RequestThread() {
 
 std::future<Session::Finished> RequestThread::start(Job job) {
   std::future<Session::Finished> result = job.get_future();
-  if (shared_ && process_ == ::getpid()) {
+  if (shared_ && process_ == client::current_process()) {
     std::unique_lock lock(shared_->mutex);
     if (!shared_->is_closed) {
       shared_->next = std::move(job);
@@ -41,7 +40,7 @@ std::future<Session::Finished> RequestThread::start(Job job) {
   shared->next = std::move(job);
   std::thread([shared] { serve(*shared); }).detach();
   shared_ = shared;
-  process_ = ::getpid();
+  process_ = client::current_process();
   return result;
 }
 

@@ -2,7 +2,6 @@
 
 #include <pthread.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -12,6 +11,7 @@
 
 #include "background.h"
 #include "client/paths/database_paths.h"
+#include "client/process_id.h"
 #include "client/socket.h"
 
 namespace lockstep::library {
@@ -30,7 +30,10 @@ int milliseconds_until(OutageWatch::Clock::time_point time) {
 }  // namespace
 
 RequestWaiter::RequestWaiter(std::mutex& mutex, Outage& outage, BusyCall busy)
-    : lock_(mutex, std::defer_lock), watch_(outage), busy_(std::move(busy)), process_(::getpid()) {}
+    : lock_(mutex, std::defer_lock),
+      watch_(outage),
+      busy_(std::move(busy)),
+      process_(client::current_process()) {}
 
 // A request that real time has caused would keep a run of `lockstep-sim test` from repeating.
 void RequestWaiter::probe_when_slow(client::Cluster& cluster) {
@@ -64,7 +67,7 @@ void RequestWaiter::leave() {
 void RequestWaiter::resume() {
   enter();
   // If a handler has forked, the child must leave the response to its parent.
-  if (is_abandoned_ || process_ != ::getpid()) throw Abandoned{};
+  if (is_abandoned_ || process_ != client::current_process()) throw Abandoned{};
 }
 
 int RequestWaiter::poll(std::span<pollfd> entries, int timeout_ms) {

@@ -7,6 +7,7 @@
 #include <optional>
 #include <utility>
 
+#include "client/process_id.h"
 #include "open_sessions.h"
 #include "process.h"
 
@@ -152,7 +153,7 @@ void Session::fail_transaction(std::string cause) {
 Session::State Session::note_state() {
   if (!is_open()) access_ = SQLITE_TXN_NONE;
   const bool has_objects = stream_.has_objects();
-  holding_process_ = is_open() || has_objects ? ::getpid() : 0;
+  holding_process_ = is_open() || has_objects ? client::current_process() : 0;
   if (has_objects) {
     used_at_ = std::chrono::steady_clock::now();
     start_keep_alives();

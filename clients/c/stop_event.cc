@@ -11,11 +11,15 @@
 #include <tuple>
 #include <utility>
 
+#include "client/process_id.h"
+
 namespace lockstep::library {
 
 int StopEvent::reset() {
-  if (process_ == ::getpid() && reader_.is_current() &&
+  if (process_ == client::current_process() && reader_.is_current() &&
       (writer_.number() < 0 || writer_.is_current())) {
+    if (begun_raises_ == drained_raises_) return reader_.number();
+    drained_raises_ = ended_raises_;
     std::array<char, 256> bytes{};
     while (::read(reader_.number(), bytes.data(), bytes.size()) > 0) continue;
     return reader_.number();
@@ -57,13 +61,15 @@ void StopEvent::open_pipe() {
     throw std::system_error(errno, std::generic_category(), "cannot create a socket or a pipe");
 }
 
-void StopEvent::raise() const {
+void StopEvent::raise() {
   const int error = errno;
   // Without the reading end of a pipe, the write would raise SIGPIPE.
   const client::DescriptorId reader{reader_number_, device_, inode_};
   const client::DescriptorId writer{writer_number_, reader.device, reader.inode};
+  ++begun_raises_;
   if (process_ == ::getpid() && reader.is_current() && writer.is_current())
     std::ignore = ::write(writer.number, "", 1);
+  ++ended_raises_;
   errno = error;
 }
 

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include <atomic>
+#include <cstdint>
 
 #include "client/descriptor.h"
 
@@ -18,7 +19,7 @@ class StopEvent {
   // fork(), and if the program has closed the old one. Throws std::system_error if that fails.
   int reset();
   // Any thread may call this at any time, and so may a signal handler.
-  void raise() const;
+  void raise();
 
  private:
   bool open_socket();
@@ -32,6 +33,10 @@ class StopEvent {
   std::atomic<int> writer_number_ = -1;
   std::atomic<dev_t> device_ = 0;
   std::atomic<ino_t> inode_ = 0;
+  // reset() reads from the descriptor unless all calls of raise() had ended before its last read.
+  std::atomic<std::uint64_t> begun_raises_ = 0;
+  std::atomic<std::uint64_t> ended_raises_ = 0;
+  std::uint64_t drained_raises_ = 0;
 };
 
 }  // namespace lockstep::library

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "client/platform.h"
+#include "client/process_id.h"
 #include "client/waiter.h"
 
 namespace lockstep::client {
@@ -77,7 +78,7 @@ class SystemPlatform final : public Platform {
     for (std::uint64_t& each : bits) each = std::uniform_int_distribution<std::uint64_t>()(device);
     return bits;
   }
-  std::int64_t process_id() override { return ::getpid(); }
+  std::int64_t process_id() override { return current_process(); }
   Waiter* waiter() override { return Waiter::current(); }
 
   void lock() override { shared_state_mutex.lock(); }
