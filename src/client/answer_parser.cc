@@ -21,6 +21,7 @@ namespace {
 // Of a body that is kept. Whoever expects more takes it by a Receiver.
 constexpr std::size_t kKeptBytesMax = 256u << 20;
 constexpr std::uint32_t kHeaderBytesMax = 1u << 20;
+constexpr std::size_t kUsualHeaders = 12;
 // So much of a chunked body comes at least before it ends: "0\r\n\r\n". Beast asserts that it sees
 // as much when it goes on with a last chunk.
 constexpr std::size_t kLastChunkBytesMin = 5;
@@ -46,6 +47,7 @@ class Parser final : public http::basic_parser<false> {
  private:
   void on_response_impl(int status, View, int, error_code&) override {
     answer.status = static_cast<unsigned>(status);
+    answer.headers.reserve(kUsualHeaders);
   }
   void on_field_impl(http::field, View name, View value, error_code&) override {
     std::string lower(name.data(), name.size());

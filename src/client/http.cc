@@ -19,13 +19,24 @@ const std::string* Answer::header(std::string_view name) const {
 
 namespace {
 
+using namespace std::string_view_literals;
+
+constexpr std::size_t kBufferBytes = 65536;
+
 std::string head_of(const Request& request, const std::string& host) {
-  std::string head = request.method + ' ' + request.target + " HTTP/1.1\r\nHost: " + host + "\r\n";
-  for (const auto& [name, value] : request.headers) head += name + ": " + value + "\r\n";
+  // This also leaves room for the body of a small request, which Exchange appends.
+  constexpr std::size_t kUsualRequestBytes = 1000;
+  std::string head;
+  head.reserve(kUsualRequestBytes);
+  head.append(request.method).append(" "sv).append(request.target);
+  head.append(" HTTP/1.1\r\nHost: "sv).append(host).append("\r\n"sv);
+  for (const auto& [name, value] : request.headers)
+    head.append(name).append(": "sv).append(value).append("\r\n"sv);
   const std::uint64_t bytes = request.upload.next ? request.upload.bytes : request.body.size();
-  if (bytes > 0 || request.method == "POST")
-    head += "Content-Length: " + std::to_string(bytes) + "\r\n";
-  return head + "\r\n";
+  if (bytes > 0 || request.method == "POST"sv)
+    head.append("Content-Length: "sv).append(std::to_string(bytes)).append("\r\n"sv);
+  head += "\r\n"sv;
+  return head;
 }
 
 std::unexpected<Error> broken(const std::string& what) {
@@ -37,10 +48,11 @@ std::unexpected<Error> broken(const std::string& what) {
 // One request on its way, until its answer is whole.
 class HttpConnection::Exchange {
  public:
-  Exchange(Link& link, const Request& request, const std::string& host, const Receiver& receiver)
-      : link_(link),
+  Exchange(HttpConnection& connection, const Request& request, const Receiver& receiver)
+      : link_(connection.link_),
+        buffer_(connection.buffer_.get()),
         upload_(request.upload),
-        head_(head_of(request, host)),
+        head_(head_of(request, connection.host_)),
         body_(request.body),
         parser_(receiver) {
     unsent_ = head_;
@@ -101,12 +113,12 @@ class HttpConnection::Exchange {
   }
 
   Status receive() {
-    const auto got = link_.receive({buffer_.get(), kBufferBytes});
+    const auto got = link_.receive({buffer_, kBufferBytes});
     if (!got) return broken(deaf_ ? why_deaf_ : got.error().text);
     if (got->ended) return parser_.end();
     more_ = got->more;
     also_ = static_cast<short>(POLLIN | got->wants);
-    return got->bytes == 0 ? Status{} : parser_.put({buffer_.get(), got->bytes});
+    return got->bytes == 0 ? Status{} : parser_.put({buffer_, got->bytes});
   }
 
   // The events that came. What the link has taken from the socket already, that cannot tell.
@@ -135,6 +147,7 @@ class HttpConnection::Exchange {
   }
 
   Link& link_;
+  char* const buffer_;
   std::optional<std::chrono::steady_clock::time_point> gives_up_at_;  // It is set after a stop.
   const Upload& upload_;
   std::string head_;
@@ -146,12 +159,12 @@ class HttpConnection::Exchange {
   bool deaf_ = false;    // the other side takes no more bytes
   std::string why_deaf_;
   AnswerParser parser_;
-  static constexpr std::size_t kBufferBytes = 65536;
-  std::unique_ptr<char[]> buffer_ = std::make_unique_for_overwrite<char[]>(kBufferBytes);
 };
 
 HttpConnection::HttpConnection(Link link, std::string host)
-    : link_(std::move(link)), host_(std::move(host)) {}
+    : link_(std::move(link)),
+      host_(std::move(host)),
+      buffer_(std::make_unique_for_overwrite<char[]>(kBufferBytes)) {}
 HttpConnection::HttpConnection(HttpConnection&&) noexcept = default;
 HttpConnection& HttpConnection::operator=(HttpConnection&&) noexcept = default;
 HttpConnection::~HttpConnection() = default;
@@ -169,7 +182,7 @@ bool HttpConnection::usable() {
 Result<Answer> HttpConnection::exchange(const Request& request, const Patience& patience,
                                         const Receiver& receiver) {
   usable_ = false;
-  Exchange exchange(link_, request, host_, receiver);
+  Exchange exchange(*this, request, receiver);
   auto answer = exchange.run(patience);
   usable_ = answer && exchange.clean();
   return answer;

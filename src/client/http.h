@@ -73,6 +73,7 @@ class HttpConnection {
 
   Link link_;
   std::string host_;
+  std::unique_ptr<char[]> buffer_;  // Each exchange receives into it.
   bool usable_ = true;
 };
 

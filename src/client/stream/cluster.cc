@@ -24,6 +24,8 @@ constexpr int kLookupsBeforeAdoption = 10;
 constexpr int kReviewPauseFactor = 10;
 // With an older index, a busy cluster may have dropped keys that were stored after it.
 constexpr Duration kIndexAgeMax = seconds(60);
+// The call and the endpoint add a key, options and credentials.
+constexpr std::size_t kPipelineHeadersMax = 5;
 constexpr unsigned kLeads = 200;
 constexpr unsigned kFollows = 301;
 
@@ -42,6 +44,7 @@ ClusterOptions without_duplicates(ClusterOptions options) {
 
 Request pipeline_request(std::string body, const std::string& cluster_id) {
   Request request{.method = "POST", .target = "/v3/pipeline", .body = std::move(body)};
+  request.headers.reserve(kPipelineHeadersMax);
   request.headers.emplace_back("Content-Type", "application/json");
   if (!cluster_id.empty()) request.headers.emplace_back("X-Lockstep-Cluster-Id", cluster_id);
   return request;

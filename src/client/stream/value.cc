@@ -13,11 +13,11 @@ void append_hrana(std::string& out, const Value& value) {
   if (value.type == null) {
     out += R"({"type":"null")";
   } else if (value.type == integer) {
-    out += R"({"type":"integer","value":)" + json_string(value.bytes);
+    out.append(R"({"type":"integer","value":)").append(json_string(value.bytes));
   } else if (value.type == real) {
-    out += R"({"type":"float","value":)" + value.bytes;
+    out.append(R"({"type":"float","value":)").append(value.bytes);
   } else if (value.type == text && is_valid_utf8(value.bytes)) {
-    out += R"({"type":"text","value":)" + json_string(value.bytes);
+    out.append(R"({"type":"text","value":)").append(json_string(value.bytes));
   } else {
     // Without room for the last bytes, the whole text would be copied once more.
     constexpr std::size_t kFrameBytes = 64;
