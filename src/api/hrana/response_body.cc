@@ -24,10 +24,6 @@ std::string error_json(const Failure& failure) {
   return out;
 }
 
-std::string ok_prefix(Operation::Kind kind) {
-  return R"({"type":"ok","response":{"type":")" + std::string(name_of(kind)) + '"';
-}
-
 }  // namespace
 
 std::string response_head(Endpoint endpoint, const std::optional<std::string>& baton) {
@@ -75,14 +71,26 @@ void ResponseBody::Pieces::append(std::string text) {
     all.push_back(std::move(text));
 }
 
+void ResponseBody::Pieces::append_short(std::string_view text) {
+  size += text.size();
+  if (all.empty() || all.back().size() + text.size() > kPieceBytes()) all.emplace_back();
+  all.back() += text;
+}
+
 ResponseBody::ResponseBody(Endpoint endpoint) : endpoint_(endpoint) {
   results_.all.emplace_back().reserve(kUsualBodyBytes);
-  if (endpoint_ == Endpoint::pipeline) results_.append(R"("results":[)");
+  if (endpoint_ == Endpoint::pipeline) results_.append_short(R"("results":[)");
 }
 
 void ResponseBody::begin_result(std::string_view text) {
-  if (operations_++ > 0) results_.append(",");
-  results_.append(std::string(text));
+  if (operations_++ > 0) results_.append_short(",");
+  results_.append_short(text);
+}
+
+void ResponseBody::begin_ok(Operation::Kind kind) {
+  begin_result(R"({"type":"ok","response":{"type":")");
+  results_.append_short(name_of(kind));
+  results_.append_short("\"");
 }
 
 // The opening brace is the response's head.
@@ -91,9 +99,9 @@ void ResponseBody::add_only_result(Rendered result) {
     return results_.append(std::string(kStatusMember.substr(1)) +
                            std::to_string(result.error().code.status) + "," +
                            error_json(result.error()).substr(1));
-  results_.append(R"("result":)");
+  results_.append_short(R"("result":)");
   results_.append(std::move(*result));
-  results_.append("}");
+  results_.append_short("}");
 }
 
 void ResponseBody::add(Operation::Kind kind, Rendered result) {
@@ -104,23 +112,30 @@ void ResponseBody::add(Operation::Kind kind, Rendered result) {
   }
   if (!result)
     return begin_result(R"({"type":"error","error":)" + error_json(result.error()) + "}");
-  begin_result(ok_prefix(kind));
-  if (!result->empty()) results_.append(R"(,"result":)");
+  begin_ok(kind);
+  if (!result->empty()) results_.append_short(R"(,"result":)");
   results_.append(std::move(*result));
-  results_.append("}}");
+  results_.append_short("}}");
 }
 
 void ResponseBody::add_autocommit(bool is_autocommit, std::optional<bool> used_writer,
                                   const sql::StreamState* state) {
   CHECK(!is_in_batch_);
-  begin_result(ok_prefix(Operation::Kind::get_autocommit));
+  begin_ok(Operation::Kind::get_autocommit);
   if (used_writer)
-    results_.append(*used_writer ? R"(,"used_writer":true)" : R"(,"used_writer":false)");
-  if (state != nullptr)
-    results_.append(fmt::format(R"(,"last_insert_rowid":"{}","changes":"{}","total_changes":"{}")",
-                                state->counters.last_insert_id, state->counters.rows_affected,
-                                state->total_changes));
-  results_.append(is_autocommit ? R"(,"is_autocommit":true}})" : R"(,"is_autocommit":false}})");
+    results_.append_short(*used_writer ? R"(,"used_writer":true)" : R"(,"used_writer":false)");
+  if (state != nullptr) {
+    const auto append_counter = [this](std::string_view prefix, std::int64_t value) {
+      results_.append_short(prefix);
+      results_.append_short(std::to_string(value));
+    };
+    append_counter(R"(,"last_insert_rowid":")", state->counters.last_insert_id);
+    append_counter(R"(","changes":")", state->counters.rows_affected);
+    append_counter(R"(","total_changes":")", state->total_changes);
+    results_.append_short("\"");
+  }
+  results_.append_short(is_autocommit ? R"(,"is_autocommit":true}})"
+                                      : R"(,"is_autocommit":false}})");
 }
 
 void ResponseBody::begin_batch() {
@@ -128,8 +143,11 @@ void ResponseBody::begin_batch() {
   is_in_batch_ = true;
   steps_ = 0;
   if (endpoint_ == Endpoint::cursor || endpoint_ == Endpoint::root) return;
-  if (endpoint_ == Endpoint::pipeline) begin_result(ok_prefix(Operation::Kind::batch) + ",");
-  results_.append(R"("result":{"step_results":[)");
+  if (endpoint_ == Endpoint::pipeline) {
+    begin_ok(Operation::Kind::batch);
+    results_.append_short(",");
+  }
+  results_.append_short(R"("result":{"step_results":[)");
 }
 
 void ResponseBody::add_step(std::optional<Rendered> result) {
@@ -145,13 +163,13 @@ void ResponseBody::add_step(std::optional<Rendered> result) {
     return;
   }
   if (endpoint_ == Endpoint::root) {
-    if (step > 0) results_.append(",");
+    if (step > 0) results_.append_short(",");
     if (has_failed) return results_.append(error_response(result->error()).body);
     return results_.append(is_ok ? std::move(**result) : "null");
   }
   if (step > 0) {
-    results_.append(",");
-    step_errors_.append(",");
+    results_.append_short(",");
+    step_errors_.append_short(",");
   }
   step_errors_.append(has_failed ? error_json(result->error()) : "null");
   results_.append(is_ok ? std::move(**result) : "null");
@@ -161,16 +179,16 @@ void ResponseBody::end_batch() {
   CHECK(is_in_batch_);
   is_in_batch_ = false;
   if (endpoint_ == Endpoint::cursor) return;
-  if (endpoint_ == Endpoint::root) return results_.append("]");
-  results_.append(R"(],"step_errors":[)");
+  if (endpoint_ == Endpoint::root) return results_.append_short("]");
+  results_.append_short(R"(],"step_errors":[)");
   for (std::string& piece : step_errors_.all) results_.append(std::move(piece));
   step_errors_ = {};
-  results_.append(endpoint_ == Endpoint::pipeline ? "]}}}" : "]}}");
+  results_.append_short(endpoint_ == Endpoint::pipeline ? "]}}}" : "]}}");
 }
 
 std::string ResponseBody::take(std::string head) {
   CHECK(!is_in_batch_);
-  if (endpoint_ == Endpoint::pipeline) results_.append("]}");
+  if (endpoint_ == Endpoint::pipeline) results_.append_short("]}");
   head.reserve(head.size() + results_.size);
   for (std::string& piece : results_.all) head += std::string(std::move(piece));
   results_ = {};

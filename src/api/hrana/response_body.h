@@ -55,9 +55,12 @@ class ResponseBody {
     std::size_t size = 0;
 
     void append(std::string text);
+    // This copies the text, but needs no string of its own.
+    void append_short(std::string_view text);
   };
 
   void begin_result(std::string_view text);
+  void begin_ok(Operation::Kind kind);
   void add_only_result(Rendered result);
 
   Endpoint endpoint_;

@@ -14,6 +14,7 @@ ClientOptions client_options_of(const Request& request) {
           rest.begin());
       const std::string_view word = rest.substr(0, length);
       rest.remove_prefix(std::min(length + 1, rest.size()));
+      if (word.empty()) continue;
       options.identity |= word == "identity";
       options.writer |= word == "writer";
       options.bytes |= word == "bytes";
