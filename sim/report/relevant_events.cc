@@ -139,7 +139,9 @@ bool RelevantEvents::is_direct(const TraceEvent& event) {
   if (carries_operation(event.text("body"), event.text("body"))) forwards_.insert(request);
   // Reports of progress and cancellations repeat, and would displace the request itself.
   if (event.number("status") == 102U || event.text("name") == "ForwardCancel") return false;
-  return event.type != "send" && event.number("status") != 200U && forwards_.contains(request);
+  // A successful response matters only if it is lost.
+  if (event.number("status") == 200U && event.type != "drop") return false;
+  return event.type != "send" && forwards_.contains(request);
 }
 
 // An `index` event with only the fields that changed, each as "old->new".
