@@ -23,7 +23,7 @@ list(JOIN invariant_lists "" invariant_lists)
 file(CONFIGURE OUTPUT include/all_invariants.inc CONTENT "${invariant_lists}")
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_CURRENT_BINARY_DIR}/include)
 # The timeline page is compiled in.
-foreach(file page.html model.js plots.js view.js)
+foreach(file page.html model.js key_events.js captions.js close_up.js plots.js view.js)
   string(MAKE_C_IDENTIFIER ${file} variable)
   file(READ report/page/${file} ${variable})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS report/page/${file})

@@ -11,6 +11,7 @@
 #include "sim/cli/histories.h"
 #include "sim/cli/output_files.h"
 #include "sim/oracles/invariants.h"
+#include "sim/report/focus.h"
 #include "sim/report/inspect.h"
 #include "sim/report/replica_query.h"
 #include "sim/run/player.h"
@@ -207,10 +208,13 @@ void SeedWorker::write_page(const SeedReport& report, bool complete) {
   if (const SeedReport& verdict = evidence_ ? *options_.explains : report; verdict.violation) {
     summary.headline = violation_headline(verdict);
     summary.violation = verdict.violation->when;
+    summary.explanation = without_bystander_lines(verdict.violation->text);
   }
   if (evidence_) {
     summary.text = report.diagnosis;
     summary.marked_operations = evidence_->events.operations();
+    summary.direct_events = evidence_->events.direct();
+    summary.relevant_events = evidence_->events.select(kReportLinesMax);
     summary.wait = evidence_->events.wait_began();
     if (summary.wait || evidence_->events.looks_back())
       summary.relevant = evidence_->events.moment();

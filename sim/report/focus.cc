@@ -91,4 +91,14 @@ bool is_bystander_line(std::string_view line) {
   return line.starts_with("  concurrent:") || line.starts_with("  and ");
 }
 
+std::string without_bystander_lines(std::string_view text) {
+  std::string kept;
+  while (!text.empty()) {
+    const std::string_view line = text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1);
+    if (!is_bystander_line(line)) kept += line;
+    text.remove_prefix(line.size());
+  }
+  return kept;
+}
+
 }  // namespace lockstep::sim

@@ -35,5 +35,6 @@ std::uint64_t first_number(std::string_view text);
 // A line of a linearizability counterexample about an operation that merely overlaps the failure,
 // or the verdict on an isolation level weaker than the one that is promised.
 bool is_bystander_line(std::string_view line);
+std::string without_bystander_lines(std::string_view text);
 
 }  // namespace lockstep::sim

@@ -221,6 +221,13 @@ bool RelevantEvents::add(const TraceEvent& event) {
   return false;
 }
 
+std::vector<TraceEvent> RelevantEvents::direct() const {
+  std::vector<TraceEvent> events;
+  events.reserve(direct_.size());
+  for (const Kept& kept : direct_) events.push_back(kept.event);
+  return events;
+}
+
 bool RelevantEvents::looks_back() const {
   const bool checked_at_end = topic_ == Topic::requests || focus_.nodes.empty();
   return checked_at_end && !direct_.empty() && violated_at_ - last_direct_ > kLateVerdict;

@@ -36,6 +36,8 @@ class RelevantEvents {
   bool add(const TraceEvent& event);
   // At most `limit` events, in the order of the trace.
   [[nodiscard]] std::vector<TraceEvent> select(std::size_t limit) const;
+  // The newest 60 direct events, in the order of the trace.
+  [[nodiscard]] std::vector<TraceEvent> direct() const;
   // The `op` numbers of the client operations that the violation names, as far as seen.
   [[nodiscard]] const std::set<std::uint64_t>& operations() const { return focus_.operations; }
   // Whether the violation was found long after the last direct event.

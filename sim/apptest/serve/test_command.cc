@@ -367,6 +367,8 @@ class TestCommand {
     if (run.timeline == nullptr) return {};
     Timeline::Summary summary{.headline = app_headline(run), .text = std::move(text)};
     if (run.violation) summary.violation = run.violation->when;
+    if (run.violation)
+      summary.explanation = run.advice.empty() ? run.violation->text : run.advice.front();
     summary.marked_operations = run.marked_requests;
     return write_output_file("--report", options_.report, run.timeline->html(summary));
   }

@@ -1,10 +1,11 @@
 // Turns the page's events into lanes of bars, and pairs each message's send with its arrivals.
 // page.h describes the data.
 const $ = selector => document.querySelector(selector);
-const [run, events, messageEvents] =
-    ['#run', '#events', '#messages'].map(id => JSON.parse($(id).textContent));
+// A request id has 64 bits, which a JavaScript number would round.
+const [run, events, messageEvents] = ['#run', '#events', '#messages']
+    .map(id => JSON.parse($(id).textContent.replace(/([{,]"request":)(\d+)/g, '$1"$2"')));
 // A fault's `type` may be its name in an earlier release.
-for (const e of events) e.type = e.fault ?? e.type;
+for (const e of [...events, ...run.direct, ...run.relevant]) e.type = e.fault ?? e.type;
 const seconds = us => (us / 1e6).toFixed(6);
 const UNLISTED = ['step', 'time_us', 'kind', 'type', 'fault', 'name', 'node', 'lasts_us', 'point_us', 'label'];
 const details = e => Object.entries(e).filter(([key]) => !UNLISTED.includes(key))
@@ -66,7 +67,8 @@ function faultBars() {
 
 function operationBars() {
   const bars = new Map(), marked = new Set(run.marked);
-  for (const e of events.filter(each => each.kind === 'client')) {
+  // The calls of the real client have no `op` that would pair them with their returns.
+  for (const e of events.filter(each => each.kind === 'client' && each.op !== undefined)) {
     if (!bars.has(e.op)) bars.set(e.op, bar(e, 'info', ''));
     const drawn = bars.get(e.op), result = e.value ?? e.rows;
     // An application's response was held, and its client has waited until now.
@@ -87,7 +89,7 @@ function operationBars() {
     drawn.client = typeof e.client === 'string' ? e.client : `client ${e.client % 1000}`;
     drawn.key = e.key ? `key ${e.key}` : 'other';
   }
-  return [...bars.values()];
+  return bars;
 }
 
 // Spreads bars over as few rows as keep them from overlapping.
@@ -100,7 +102,8 @@ function packed(bars = []) {
   return rows;
 }
 
-const roles = roleBars(), faults = faultBars(), operations = operationBars();
+const roles = roleBars(), faults = faultBars(), operationsByNumber = operationBars();
+const operations = [...operationsByNumber.values()];
 // The requests of an application that the report is about. Each also gets a row with its caption.
 const captioned = operations.filter(each => each.marked && each.caption);
 

@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "sim/check/history/printable.h"
+#include "sim/report/trace_output.h"
 
 namespace lockstep::sim {
 
@@ -55,6 +56,12 @@ boost::json::array table_json(const std::vector<std::vector<std::string>>& table
   return rows;
 }
 
+boost::json::array events_json(const std::vector<TraceEvent>& events) {
+  boost::json::array list;
+  for (const TraceEvent& event : events) list.push_back(boost::json::parse(event_json(event)));
+  return list;
+}
+
 std::string run_json(const PageSummary& summary, const PageContent& content) {
   const auto us = [](TimePoint time) { return in_microseconds(time.time_since_epoch()); };
   boost::json::object run;
@@ -67,6 +74,9 @@ std::string run_json(const PageSummary& summary, const PageContent& content) {
   if (summary.wait) run["wait_us"] = us(*summary.wait);
   run["marked"] =
       boost::json::array(summary.marked_operations.begin(), summary.marked_operations.end());
+  run["explanation"] = check::printable_lines(summary.explanation);
+  run["direct"] = events_json(summary.direct_events);
+  run["relevant"] = events_json(summary.relevant_events);
   if (!summary.causality.empty()) run["causality"] = boost::json::parse(summary.causality);
   if (!content.load.empty()) {
     run["interval_us"] = in_microseconds(content.interval);

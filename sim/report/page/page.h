@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/time.h"
+#include "sim/machine/trace_event.h"
 
 namespace lockstep::sim {
 
@@ -22,6 +23,12 @@ struct PageSummary {
   // When the wait that ended in the violation began, if it was a long one.
   std::optional<TimePoint> wait = {};
   std::set<std::uint64_t> marked_operations = {};  // By their `op` numbers.
+  // What went wrong, shown above the key events.
+  std::string explanation = {};
+  // The page picks the key events of a seed from these, which RelevantEvents has selected. It finds
+  // those of an application from the marked operations.
+  std::vector<TraceEvent> direct_events = {};
+  std::vector<TraceEvent> relevant_events = {};
   // Empty, or the JSON of the causality curve, with times in seconds; `likely` and `certain` may be
   // missing or null:
   // {"points": [{"time": 1.5, "failed": 3, "runs": 8, "calm_fails": false}], "likely": 1,
@@ -41,9 +48,9 @@ struct LoadInterval {
 // What the page draws.
 struct PageContent {
   TimePoint end{};
-  // Role, node, fault, heal and client events as event_json() writes them; those of each kind in
-  // the order of time. A fault or operation whose end is known may be a single event with the
-  // duration `lasts`. Its optional `point` is the offset of a mark in the bar, and `label` its
+  // Role, node, fault, heal, index and client events as event_json() writes them; those of each
+  // kind in the order of time. A fault or operation whose end is known may be a single event with
+  // the duration `lasts`. Its optional `point` is the offset of a mark in the bar, and `label` its
   // text.
   std::vector<std::string> events = {};
   std::vector<std::string> messages = {};

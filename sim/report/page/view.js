@@ -1,6 +1,7 @@
 // Draws the time range in view, and handles zooming, panning and the buttons.
-const svg = $('svg'), LEFT = 90, RIGHT = 24, AXIS = 20, CHARACTER = 6.7, MESSAGES_MAX = 400;
-const total = Math.max(run.end_us, 1000), lanesTop = AXIS + 4 + plots.length * PLOT_BAND;
+const svg = $('#timeline'), LEFT = 90, RIGHT = 24, AXIS = 20, CHARACTER = 6.7, MESSAGES_MAX = 400;
+const total = Math.max(run.end_us, 1000), marksTop = AXIS + plots.length * PLOT_BAND;
+const lanesTop = marksTop + (keyEvents.length ? 22 : 4);
 let from = 0, span = total, layout, width;
 const plotWidth = () => width - LEFT - RIGHT;
 const x = time => LEFT + (time - from) / span * plotWidth();
@@ -115,6 +116,7 @@ function show(start, length) {
   layout.rows.forEach(drawRow);
   $('#note').textContent =
       ['Drag to pan, Ctrl+scroll to zoom, hover for details.', drawMessages(), run.note].join(' ');
+  markKeyEvents(marksTop);
   svg.append(...svg.querySelectorAll(':scope > text'));  // Above the messages.
   const at = run.violation_us;
   if (at >= from && at <= from + span)
@@ -181,7 +183,8 @@ $('#zoom-in').onclick = () => zoom(0.5);
 $('#zoom-out').onclick = () => zoom(2);
 $('#whole').onclick = () => show(0, Infinity);
 $('#by-key').onchange = rearrange;
-$('#routine').onchange = window.onresize = () => show(from, span);
+$('#routine').onchange = () => show(from, span);
+window.onresize = () => { show(from, span); if (keyEvents.length) drawCloseUp(); };
 svg.addEventListener('wheel', event => {
   if (!event.ctrlKey) return;
   event.preventDefault();
@@ -192,6 +195,15 @@ svg.onpointerdown = event => svg.setPointerCapture(event.pointerId);
 svg.onpointermove = event => {
   if (event.buttons === 1) show(from - event.movementX * span / plotWidth(), span);
 };
+if (keyEvents.length) {
+  $('#key-events').hidden = false;
+  $('#explanation').textContent = run.explanation;
+  $('#key-note').textContent = keyEvents.some(key => key.isDecisive)
+      ? 'Key events, enlarged and not to scale. The red ones decide the failure.'
+      : 'The latest relevant events, enlarged and not to scale. The report ties none of them to the failure.';
+  listKeyEvents();
+  drawCloseUp();
+}
 span = Infinity;
 rearrange();
 // The plots of a run on real nodes are an overview, so that page opens with the whole run.
