@@ -134,9 +134,10 @@ function applicationEvents() {
   const outcomes = [...commits.values(), ...ends.filter(e => e.type !== 'ok' || !commits.has(e))];
   // Without advice, the marked requests are merely the last ones.
   const hasAdvice = /^advice:/m.test(run.text);
+  const isBlamed = e => e.kind === 'commit' && run.explanation.startsWith(`after the commit at index ${e.index},`);
   return {all: events.flatMap(e => chosen.has(e) ? [e] : [...commits.values()].filter(each => each.source === e)),
           repeats: [...commits.keys()].filter(isRetry).map(end => commits.get(end)),
-          supporting: [...faults, ...ends, ...outcomes], decisive: hasAdvice ? outcomes : []};
+          supporting: [...faults, ...ends, ...outcomes], decisive: hasAdvice ? outcomes : outcomes.filter(isBlamed)};
 }
 
 function candidateEvents() {
