@@ -15,6 +15,7 @@
  }},
 {"hrana_response_memory_step_bytes", 300, 8'000},
 {"hrana_response_chunk_bytes", 1, 1'000},
+{"hrana_part_chunk_bytes", 16, 400},
 {"hrana_sampled_cells", 1, 8},
 {"hrana_stored_texts_max", 1, 3},
 {"hrana_stored_bytes_max", 550, 1'000},

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "api/hrana/part_renderer.h"
 #include "api/hrana/response_budget.h"
 #include "api/hrana/results.h"
 #include "base/bugs.h"
@@ -30,21 +31,19 @@ void ResultParts::offer_outcome(sql::StatementOutcome& outcome) {
 bool ResultParts::take(const sql::CommandResult& part, bool goes_on, bool may_send) {
   CHECK(goes_on && may_send && part.statements.size() == 1);
   const auto& rows = std::get<sql::Rows>(part.statements.front().outcome);
-  std::string line;
-  lacked_memory_ = !if_there_is_memory([&] { line = render_part(rows, format_.has_exact_text); });
-  if (lacked_memory_) return false;
-  if (!std::exchange(has_sent_, true)) {
-    outlet_->begin({.status = 200,
-                    .headers = {{"Content-Type", "application/x-ndjson"}},
-                    .body = {},
-                    .common = common_headers_});
-    if (LOCKSTEP_BUG(streamed_part_dropped)) return true;
+  for (PartRenderer renderer(rows, format_.has_exact_text); !renderer.at_end();) {
+    std::string piece;
+    lacked_memory_ = !if_there_is_memory([&] { piece = renderer.next_piece(); });
+    if (lacked_memory_) return false;
+    if (!std::exchange(has_sent_, true)) {
+      outlet_->begin({.status = 200,
+                      .headers = {{"Content-Type", "application/x-ndjson"}},
+                      .body = {},
+                      .common = common_headers_});
+      if (LOCKSTEP_BUG(streamed_part_dropped)) return true;
+    }
+    if (!outlet_->put(std::move(piece))) return false;
   }
-  // A connection counts each piece against the memory budget, and one value can exceed that.
-  constexpr std::size_t kSentAtOnce = 256U << 10U;
-  if (line.size() <= kSentAtOnce) return outlet_->put(std::move(line));
-  for (std::size_t at = 0; at < line.size(); at += kSentAtOnce)
-    if (!outlet_->put(line.substr(at, kSentAtOnce))) return false;
   return true;
 }
 

@@ -230,11 +230,8 @@ std::optional<std::string> render_result(const sql::StatementOutcome& outcome,
   return out;
 }
 
-std::string render_part(const sql::Rows& rows, bool has_exact_text) {
-  std::string out = "[";
-  append_rows(out, rows, {.has_exact_text = has_exact_text});
-  out += "]\n";
-  return out;
+void append_typed_value(std::string& out, const sql::Cell& cell, bool has_exact_text) {
+  std::visit(ValueWriter{out, has_exact_text}, cell);
 }
 
 std::uint64_t weight_of(const sql::StatementOutcome& outcome) {

@@ -24,8 +24,8 @@ struct ResultFormat {
   bool is_plain = false;     // The form of POST /, in which values are plain JSON.
 };
 
-// Returns a JSON array of the rows, and a line feed.
-std::string render_part(const sql::Rows& rows, bool has_exact_text);
+// Appends the JSON object that has the value and its type.
+void append_typed_value(std::string& out, const sql::Cell& cell, bool has_exact_text);
 
 // Returns a StmtResult, a DescribeResult if the outcome has a description, or the lines of a
 // cursor. Returns nullopt if that is longer than `bytes_max`.

@@ -4,6 +4,7 @@
 
 #include <limits>
 
+#include "api/hrana/part_renderer.h"
 #include "api/hrana/response_body.h"
 
 namespace lockstep::api::hrana {
@@ -36,6 +37,37 @@ TEST(HranaResults, unwanted_rows_do_not_count_towards_the_limit) {
   EXPECT_FALSE(render_result(outcome, {.bytes_max = size - 1}));
   EXPECT_EQ(render_result(outcome, {.wants_rows = false, .bytes_max = 200}),
             render_result(one_column({}), {}));
+}
+
+// Checks that the pieces of a part have the text of the same rows in a whole result.
+void expect_part_like_result(const sql::Rows& rows, bool has_exact_text) {
+  std::string part;
+  for (PartRenderer renderer(rows, has_exact_text); !renderer.at_end();) {
+    const std::string piece = renderer.next_piece();
+    EXPECT_FALSE(piece.empty());
+    EXPECT_LT(piece.size(), 800'000U);
+    part += piece;
+  }
+  const std::string whole =
+      render_result({.result = {.outcome = rows}}, {.has_exact_text = has_exact_text}).value();
+  const std::size_t begin = whole.find(R"("rows":)") + 7;
+  EXPECT_TRUE(part == whole.substr(begin, whole.rfind(R"(,"affected)") - begin) + '\n');
+}
+
+TEST(HranaResults, a_part_has_the_rows_of_a_whole_result_in_small_pieces) {
+  sql::Rows rows{.columns = {{.name = "a"}, {.name = "b"}}};
+  expect_part_like_result(rows, false);
+  for (std::int64_t i = 0; i < 40'000; ++i) rows.cells.emplace_back(i);
+  expect_part_like_result(rows, false);
+  // The prefixes move the cuts through a character and through a group of base64.
+  for (const std::string_view unit : {"\xf0\x9f\x98\x80", "=", "\x01\"", "\xe2\x80\xa8\x80"}) {
+    for (std::size_t prefix = 0; prefix < 4; ++prefix) {
+      std::string bytes(prefix, 'x');
+      while (bytes.size() < 900'000 + prefix) bytes += unit;
+      rows.cells = {bytes, sql::Bytes{bytes}, wire::Null{}, bytes};
+      expect_part_like_result(rows, prefix != 0);
+    }
+  }
 }
 
 TEST(HranaResults, a_description_has_null_for_what_has_no_name_or_type) {
