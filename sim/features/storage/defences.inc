@@ -22,6 +22,9 @@
 {"abandoned_transaction_discarded",
  "A transaction of several entries was never finished. The applier discards its pages before "
  "it applies the next entry."},
+{"short_read_stopped_at_page",
+ "A read exceeds a limit of the short pool inside one SQLite step. It reads no further page, and "
+ "restarts in the long pool."},
 {"corrupt_page_rejected",
  "A page of the database does not match its checksum. The read fails and returns no wrong "
  "bytes."},

@@ -26,6 +26,13 @@ std::uint32_t next_mark() {
   return mark != 0 ? mark : ++last;
 }
 
+// SQLite implements a blob handle as a running statement that has no text.
+bool has_open_blob(sqlite3* db) {
+  for (sqlite3_stmt* each = nullptr; (each = sqlite3_next_stmt(db, each)) != nullptr;)
+    if (sqlite3_sql(each) == nullptr) return true;
+  return false;
+}
+
 }  // namespace
 
 Meter::Meter() {
@@ -53,6 +60,13 @@ bool Meter::has_stack() {
   if (here + kStackBytesMax >= stack_base_) return true;
   ran_out_of_stack_ = true;
   return false;
+}
+
+// An extension's statements can be interrupted at any step, but sqlite3_blob_read() cannot, so an
+// extension may not expect that.
+bool Meter::stops_page_reads() const {
+  return share_ != nullptr && share_->has_failed_trial() && sqlite3_is_interrupted(db_) != 0 &&
+         !has_open_blob(db_);
 }
 
 void Meter::count_page() {

@@ -52,6 +52,10 @@ class Meter {
   [[nodiscard]] bool is_of_read() const { return share_ != nullptr; }
   // Whether it has interrupted the request since start().
   [[nodiscard]] bool has_interrupted() const { return has_interrupted_; }
+  // Whether a page of the database should fail with SQLITE_INTERRUPT instead of being read. SQLite
+  // looks for an interrupt only between two steps, and a single step reads a whole value, which a
+  // read that has failed its trial (ReadShare) would only discard.
+  [[nodiscard]] bool stops_page_reads() const;
   // The request visits another page of the database.
   void count_page();
   // The pages of this cache are not counted. See main_cache_of(). Its size follows `loan`, which

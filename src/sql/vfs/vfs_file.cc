@@ -2,6 +2,8 @@
 // LockTable. SQLite's own xSync is never asked for (synchronous=OFF): durable points sync.
 #include <cstring>
 
+#include "base/instruments.h"
+#include "sql/limits/meter.h"
 #include "sql/vfs/vfs.h"
 
 namespace lockstep::sql {
@@ -41,6 +43,12 @@ int read(sqlite3_file* base, void* into, int bytes, sqlite3_int64 offset) {
   OpenFile& file = self(base);
   const std::span<char> buffer(static_cast<char*>(into), static_cast<std::size_t>(bytes));
   const auto at = static_cast<std::uint64_t>(offset);
+  // Reads of other sizes belong to opening a transaction or recovering the WAL's index.
+  const Meter* const meter = Meter::in_force();
+  if (meter != nullptr && buffer.size() == kPageBytes && meter->stops_page_reads()) {
+    LOCKSTEP_DEFENCE(short_read_stopped_at_page);
+    return SQLITE_INTERRUPT;
+  }
   const bool reads_ahead = file.is_main && file.access == FileAccess::read;
   auto got = reads_ahead ? file.ahead.read(*file.file, at, buffer) : file.file->read(at, buffer);
   if (!got) {

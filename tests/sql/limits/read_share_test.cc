@@ -3,8 +3,11 @@
 #include "sql/limits/read_share.h"
 
 #include <gtest/gtest.h>
+#include <sqlite3.h>
 
+#include "sql/engine/reader.h"
 #include "sql/limits/memory_budget.h"
+#include "sql/stream.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
@@ -123,6 +126,107 @@ TEST_F(HeavyReads, are_those_with_long_columns_too) {
   ASSERT_TRUE(other.covers(20u << 20));
   EXPECT_EQ(refusal_of("SELECT a,a,a,a,a,a,a,a,a,a,a,a,a,a,a,a FROM t"), Errc::out_of_service);
   EXPECT_EQ(refusal_of("SELECT a FROM t"), std::nullopt);
+}
+
+// Row 1 has a blob of 8 MB, and row 2 a text of that size. The parameter says whether they are in
+// the main file or still in the WAL.
+class LargeValues : public HeavyReads, public testing::WithParamInterface<bool> {
+ protected:
+  static constexpr std::uint64_t kTrialSteps = 3'000;
+
+  void SetUp() override {
+    rig_.run({"CREATE TABLE t(v)", "INSERT INTO t VALUES (CAST(hex(zeroblob(4000000)) AS BLOB))",
+              "INSERT INTO t VALUES (hex(zeroblob(4000000)))", "INSERT INTO t VALUES ('old')"});
+    if (GetParam()) {
+      ASSERT_TRUE(rig_.database->checkpoint(Checkpoint::restart_wal));
+    }
+    ASSERT_EQ(rig_.query({"SELECT v FROM t WHERE rowid = 3"}), "v [] 'old'");
+    rig_.disk.before_each([this] { ++disk_calls_; });
+  }
+  void TearDown() override { rig_.disk.before_each(nullptr); }
+
+  std::string read_in(ReadSnapshot& snapshot, const std::string& sql, std::uint64_t trial_steps) {
+    StreamRead read{.state = {}, .snapshot = &snapshot};
+    const auto result = rig_.reader->query(command({sql}, {.kind = wire::CommandKind::request}),
+                                           {.trial_steps = trial_steps, .stream_read = &read});
+    if (!result) return result.error().text;
+    return show({.statements = {read.outcome.value().result}, .error = {}});
+  }
+
+  unsigned disk_calls_ = 0;
+};
+INSTANTIATE_TEST_SUITE_P(InMainFile, LargeValues, testing::Bool());
+
+TEST_P(LargeValues, fail_a_trial_before_they_are_read) {
+  for (const std::string row : {"1", "2"}) {
+    for (const std::string value : {"v", "length(v || 'x')"}) {
+      disk_calls_ = 0;
+      const std::string sql = "SELECT " + value + " FROM t WHERE rowid = " + row;
+      EXPECT_EQ(refusal_of(sql, {.trial_steps = kTrialSteps}), Errc::not_short);
+      EXPECT_LT(disk_calls_, 5U) << sql;
+      EXPECT_EQ(memory_->used(), 0U);
+    }
+    EXPECT_EQ(rig_.query({"SELECT length(v || 'x') AS n FROM t WHERE rowid = " + row}),
+              "n [] 8000001");
+    EXPECT_GT(disk_calls_, 50U);
+  }
+}
+
+TEST_P(LargeValues, do_not_end_the_snapshot_of_a_transaction_when_they_fail_a_trial) {
+  const std::string large = "SELECT length(v || 'x') AS n FROM t WHERE rowid = 1";
+  ReadSnapshot snapshot;
+  EXPECT_EQ(read_in(snapshot, "SELECT v FROM t WHERE rowid = 3", kTrialSteps), "v [] 'old'");
+  rig_.run({"UPDATE t SET v = 'new'"});
+  disk_calls_ = 0;
+  EXPECT_EQ(read_in(snapshot, large, kTrialSteps), "not short");
+  EXPECT_LT(disk_calls_, 5U);
+  EXPECT_EQ(read_in(snapshot, "SELECT v FROM t WHERE rowid = 3", kTrialSteps), "v [] 'old'");
+  EXPECT_EQ(read_in(snapshot, large, 0), "n [] 8000001");
+  snapshot.end();
+  EXPECT_EQ(read_in(snapshot, large, kTrialSteps), "n [] 4");
+  snapshot.end();
+}
+
+TEST_P(LargeValues, fail_the_trial_of_a_whole_request_in_one_transaction) {
+  const std::string request =
+      command({"SELECT v FROM t WHERE rowid = 3", "SELECT length(v || '') AS n FROM t", "SELECT 1"},
+              {.kind = wire::CommandKind::query, .transaction = true});
+  EXPECT_EQ(rig_.reader->query(request, {.trial_steps = kTrialSteps}).error().code,
+            Errc::not_short);
+  EXPECT_EQ(show(rig_.reader->query(request, {}).value()),
+            "v [] 'old'; n [] 8000000 / 8000000 / 3; 1 [] 1");
+}
+
+TEST_P(LargeValues, wait_for_the_memory_budget_only_in_the_long_pool) {
+  const std::string sql = "SELECT length(v || v || v) AS n FROM t WHERE rowid = 1";
+  {
+    ReadShare other(memory_.get(), false);
+    ASSERT_TRUE(other.covers(20U << 20U));
+    EXPECT_EQ(refusal_of(sql, {.trial_steps = kTrialSteps}), Errc::not_short);
+    EXPECT_EQ(refusal_of(sql), Errc::out_of_service);
+  }
+  EXPECT_EQ(rig_.query({sql}), "n [] 24000000");
+}
+
+// The function does what sqlite-vec does, which does not expect either call to fail.
+TEST_P(LargeValues, can_be_read_through_a_blob_handle_after_a_trial_has_failed) {
+  const auto read_blob = [](sqlite3_context* context, int, sqlite3_value**) {
+    sqlite3_blob* blob = nullptr;
+    ASSERT_EQ(sqlite3_blob_open(sqlite3_context_db_handle(context), "main", "t", "v", 1, 0, &blob),
+              SQLITE_OK);
+    const int size = sqlite3_blob_bytes(blob);
+    void* const bytes = sqlite3_malloc(size);
+    ASSERT_NE(bytes, nullptr);
+    *static_cast<int*>(sqlite3_user_data(context)) = sqlite3_blob_read(blob, bytes, size, 0);
+    sqlite3_free(bytes);
+    sqlite3_blob_close(blob);
+  };
+  int code = -1;
+  sqlite3* const db = dynamic_cast<ConnectionReader&>(*rig_.reader).connection().handle();
+  ASSERT_EQ(sqlite3_create_function(db, "abs", 0, SQLITE_UTF8, &code, read_blob, nullptr, nullptr),
+            SQLITE_OK);
+  EXPECT_EQ(refusal_of("SELECT abs()", {.trial_steps = kTrialSteps}), Errc::not_short);
+  EXPECT_EQ(code, SQLITE_OK);
 }
 
 }  // namespace THIS_FILE
