@@ -286,6 +286,14 @@ void shim_rewind(sqlite3_stmt* statement) {
   ((Vdbe*)statement)->eVdbeState = VDBE_READY_STATE;
 }
 
+void shim_clear_row(sqlite3_stmt* statement) {
+  Vdbe* const program = (Vdbe*)statement;
+  for (int i = 0; program->pResultRow && i < program->nResColumn; ++i)
+    sqlite3VdbeMemSetNull(&program->pResultRow[i]);
+}
+
+// A program reaches a cell only through sqlite3_column_value(), which turns a static value into an
+// ephemeral one. SQLite then copies the bytes whenever it keeps, binds or changes the value.
 int shim_set_cell(sqlite3_stmt* statement, int column, const struct Cell* cell) {
   Vdbe* const program = (Vdbe*)statement;
   if (column >= program->nResColumn) return SQLITE_RANGE;
@@ -295,13 +303,12 @@ int shim_set_cell(sqlite3_stmt* statement, int column, const struct Cell* cell) 
     initMemArray(program->pResultRow, program->nResColumn, program->db, MEM_Null);
   }
   Mem* const value = &program->pResultRow[column];
-  sqlite3VdbeMemSetNull(value);
   value->enc = SQLITE_UTF8;
   if (cell->type == SQLITE_INTEGER) sqlite3VdbeMemSetInt64(value, cell->integer);
   if (cell->type == SQLITE_FLOAT) sqlite3VdbeMemSetDouble(value, cell->real);
   if (cell->type != SQLITE_TEXT && cell->type != SQLITE_BLOB) return SQLITE_OK;
-  const int code =
-      sqlite3VdbeMemSetStr(value, cell->bytes, cell->size,
-                           cell->type == SQLITE_TEXT ? SQLITE_UTF8 : 0, SQLITE_TRANSIENT);
-  return code == SQLITE_OK ? sqlite3VdbeMemNulTerminate(value) : code;
+  const int code = sqlite3VdbeMemSetStr(value, cell->bytes, cell->size,
+                                        cell->type == SQLITE_TEXT ? SQLITE_UTF8 : 0, SQLITE_STATIC);
+  if (code == SQLITE_OK) value->flags |= MEM_Term;
+  return code;
 }

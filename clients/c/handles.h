@@ -95,7 +95,10 @@ struct Cell {
   const char* bytes;
   sqlite3_int64 size;
 };
-// Copies a value into the current row, and returns a result code.
+// Sets every value of the current row to NULL.
+void shim_clear_row(sqlite3_stmt* statement);
+// Sets a NULL of the current row to this value, and returns a result code. SQLite borrows the bytes
+// of a text or blob until the row is cleared or the statement halts. A zero byte must follow them.
 int shim_set_cell(sqlite3_stmt* statement, int column, const struct Cell* cell);
 
 #ifdef __cplusplus

@@ -207,6 +207,7 @@ void Statement::take_description(const Response& response) {
 }
 
 int Statement::next_row() {
+  shim_clear_row(handle_);
   const Result<bool> has_row = rows_.next(row_);
   if (has_row && !*has_row) return report_end();
   int code = has_row ? SQLITE_OK : SQLITE_ERROR;
@@ -229,6 +230,7 @@ void Statement::halt() {
   if (phase_ != Phase::waiting && phase_ != Phase::reading) return;
   phase_ = Phase::halted;
   --connection_.running_statements;
+  shim_clear_row(handle_);
   rows_ = {};
   row_.clear();
   // SQLite counts the changes at the end, even if other statements ran between two rows.

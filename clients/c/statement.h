@@ -67,7 +67,7 @@ class Statement {
   bool has_shown_names_ = false;
   Verdict description_verdict_;  // See note_column_use().
   client::Spool rows_;
-  client::Row row_;
+  client::Row row_;  // SQLite borrows its bytes, so call shim_clear_row() before changing it.
   std::optional<std::int64_t> changes_;
   Verdict verdict_;  // That of the last execution.
 };
