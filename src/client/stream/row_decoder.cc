@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/base64.h"
+#include "client/huge_pages.h"
 
 namespace lockstep::client {
 namespace {
@@ -13,6 +14,18 @@ constexpr std::size_t kCellDepth = 1;
 constexpr std::size_t kMemberDepth = 2;
 constexpr std::size_t kDecodedAtOnce = 16U << 10U;
 constexpr std::size_t kSpareBytesMax = 64U << 20U;
+
+// Each growth copies the value into new pages, whereas room that stays unused costs no memory.
+void append_to_value(std::string& value, std::string_view more) {
+  if (const std::size_t size = value.size() + more.size();
+      size > value.capacity() && size > kDecodedAtOnce) {
+    std::string larger;
+    larger.reserve(size + std::min(7 * size, kSpareBytesMax));
+    prefer_huge_pages(larger.data(), larger.capacity());
+    value.swap(larger += value);
+  }
+  value += more;
+}
 
 }  // namespace
 
@@ -59,7 +72,7 @@ void RowDecoder::scalar(Json::Kind kind, std::string_view part, std::size_t dept
     type_ += part;
   } else if (member_ == value) {
     value_kind_ = kind;
-    row_[cells_].bytes += part;
+    append_to_value(row_[cells_].bytes, part);
   } else if (member_ == base64) {
     base64_ += part;
     if (kind != Json::Kind::string || (base64_.size() > kDecodedAtOnce && !decode_whole_groups()))
@@ -120,10 +133,7 @@ bool RowDecoder::decode_whole_groups() {
   const auto groups = std::string_view(base64_).substr(0, (base64_.size() - 1) / 4 * 4);
   const std::optional<std::string> bytes = from_base64(groups);
   if (!bytes || groups.ends_with('=')) return false;
-  // Each growth copies the value into new pages, whereas room that stays unused costs no memory.
-  if (const std::size_t size = decoded_.size() + bytes->size(); size > decoded_.capacity())
-    decoded_.reserve(size + std::min(3 * size, kSpareBytesMax));
-  decoded_ += *bytes;
+  append_to_value(decoded_, *bytes);
   base64_.erase(0, groups.size());
   return true;
 }

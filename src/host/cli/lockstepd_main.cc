@@ -22,6 +22,7 @@
 
 #include "base/bugs.h"
 #include "base/version.h"
+#include "client/huge_pages.h"
 #include "host/archive/restore_command.h"
 #include "host/cli/health_probe.h"
 #include "host/cli/import_command.h"
@@ -38,6 +39,7 @@
 #include "host/undo/undo_command.h"
 #include "host/undo/undo_options.h"
 #include "sql/fingerprint.h"
+#include "sql/limits/large_buffers.h"
 #include "sql/sandbox/bounded.h"
 #include "sql/util/nesting.h"
 #include "wire/cluster_version.h"
@@ -71,6 +73,7 @@ void prepare_process() {
   // an image, 256 KiB, would be pages mapped, faulted in and unmapped again, several times over.
   (void)::mallopt(M_MMAP_THRESHOLD, kMappedAloneBytes);
   (void)::mallopt(M_TOP_PAD, 256 << 10);
+  lockstep::sql::set_large_buffer_listener(&lockstep::client::prefer_huge_pages);
   // Each arena reserves 64 MiB of addresses: more than a gigabyte together, which would be missed.
   if (rlimit addresses{};
       ::getrlimit(RLIMIT_AS, &addresses) == 0 && addresses.rlim_cur != RLIM_INFINITY)

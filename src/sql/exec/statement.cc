@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/instruments.h"
+#include "sql/limits/large_buffers.h"
 #include "sql/limits/running_sql.h"
 #include "sql/sandbox/pragma_policy.h"
 #include "sql/statistics/samples.h"
@@ -34,6 +35,15 @@ Columns columns_of(sqlite3_stmt* statement) {
                    .declared = text(sqlite3_column_decltype(statement, i))});
   }
   return Columns(std::move(all));
+}
+
+std::string copy_of_value(std::string_view bytes) {
+  std::string copy;
+  copy.resize_and_overwrite(bytes.size(), [bytes](char* buffer, std::size_t) {
+    note_new_buffer(buffer, bytes.size());
+    return bytes.copy(buffer, bytes.size());
+  });
+  return copy;
 }
 
 }  // namespace
@@ -299,7 +309,7 @@ std::optional<std::size_t> append_row(sqlite3_stmt* statement, Rows& rows) {
         // A blob of zeros gets its bytes only now.
         if (bytes == nullptr && length > 0) return std::nullopt;
         size += length;
-        std::string value(static_cast<const char*>(bytes), length);
+        std::string value = copy_of_value({static_cast<const char*>(bytes), length});
         if (is_text)
           rows.cells.emplace_back(std::move(value));
         else

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/no_memory.h"
 #include "sql/limits/cache_loan.h"
+#include "sql/limits/large_buffers.h"
 #include "sql/limits/meter.h"
 #include "sql/limits/per_thread.h"
 #include "sql/util/vfs_locks.h"
@@ -43,7 +44,10 @@ void* memory_of(Header* header) {
 Header* ask_machine(Header* old, std::uint32_t bytes) {
   const std::size_t size = sizeof(Header) + bytes;
   void* const got = old == nullptr ? std::malloc(size) : std::realloc(old, size);
-  if (got != nullptr) return static_cast<Header*>(got);
+  if (got != nullptr) {
+    note_new_buffer(got, size);
+    return static_cast<Header*>(got);
+  }
   const Meter* const meter = Meter::in_force();
   if (meter != nullptr && meter->is_of_read()) return nullptr;
   allocation_refused(size);
