@@ -6,12 +6,20 @@
 #include "base/instruments.h"
 #include "storage/log/end_mark.h"
 #include "storage/log/log_format.h"
+#include "wire/page_entry.h"
 
 namespace lockstep::node {
 namespace {
 
 constexpr Tunable<Duration> kFullLogPause{"log_full_disk_pause", milliseconds(100)};
 constexpr Tunable<Duration> kIdleSyncDelay{"log_idle_sync_delay", seconds(1)};
+
+// Whether the write ends with an entry of a transaction that takes several entries.
+bool ends_in_run(const raft::Write& write) {
+  if (write.entries.empty() || write.entries.back().kind != raft::EntryKind::pages) return false;
+  const auto last = wire::decode_page_entry(write.entries.back().payload.view());
+  return last && !(last->header.begins && last->header.commits);
+}
 
 }  // namespace
 
@@ -114,7 +122,11 @@ void LogWriter::pump() {
       env_.lanes, {env::LaneKind::log, 0},
       [this, write, spare = std::exchange(spare_, std::nullopt)] {
         Status status = carry_out(*write, spare);
-        return Outcome{std::move(status), log_.spare_wanted()};
+        // Pages of zeros make short entries in a large transaction. They do not announce small
+        // writes, and the zeros of a spare would compete with that transaction for the disk.
+        auto wanted = log_.spare_wanted();
+        if (wanted && ends_in_run(*write)) wanted.reset();
+        return Outcome{std::move(status), std::move(wanted)};
       },
       life_.guard([this, ticket, write](Outcome outcome) mutable {
         if (outcome.status && outcome.wanted) write_ahead(std::move(*outcome.wanted));
