@@ -37,7 +37,9 @@ class Spool:
 
     def add(self, part: bytes) -> None:
         self.size += len(part)
-        if self._memory_bytes + len(part) <= _MEMORY_BYTES_MAX:
+        # The part that crosses the limit stays in memory too. It may be a single large value,
+        # which takes several times as long to compress as to receive.
+        if self._memory_bytes < _MEMORY_BYTES_MAX:
             self._memory_bytes += len(part)
             return self._parts.append(part)
         # The protocol's JSON is several times as large as the data, and /tmp may be in memory.
