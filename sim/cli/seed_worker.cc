@@ -213,8 +213,10 @@ void SeedWorker::write_page(const SeedReport& report, bool complete) {
   if (evidence_) {
     summary.text = report.diagnosis;
     summary.marked_operations = evidence_->events.operations();
-    summary.direct_events = evidence_->events.direct();
-    summary.relevant_events = evidence_->events.select(kReportLinesMax);
+    for (const TraceEvent& event : evidence_->events.direct())
+      summary.direct_events.push_back(event_json(event));
+    for (const TraceEvent& event : evidence_->events.select(kReportLinesMax))
+      summary.relevant_events.push_back(event_json(event));
     summary.wait = evidence_->events.wait_began();
     if (summary.wait || evidence_->events.looks_back())
       summary.relevant = evidence_->events.moment();

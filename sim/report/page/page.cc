@@ -10,7 +10,6 @@
 #include <string_view>
 
 #include "sim/check/history/printable.h"
-#include "sim/report/trace_output.h"
 
 namespace lockstep::sim {
 
@@ -56,9 +55,9 @@ boost::json::array table_json(const std::vector<std::vector<std::string>>& table
   return rows;
 }
 
-boost::json::array events_json(const std::vector<TraceEvent>& events) {
+boost::json::array events_json(const std::vector<std::string>& events) {
   boost::json::array list;
-  for (const TraceEvent& event : events) list.push_back(boost::json::parse(event_json(event)));
+  for (const std::string& event : events) list.push_back(boost::json::parse(event));
   return list;
 }
 

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "base/time.h"
-#include "sim/machine/trace_event.h"
 
 namespace lockstep::sim {
 
@@ -26,9 +25,9 @@ struct PageSummary {
   // What went wrong, shown above the key events.
   std::string explanation = {};
   // The page picks the key events of a seed from these, which RelevantEvents has selected. It finds
-  // those of an application from the marked operations.
-  std::vector<TraceEvent> direct_events = {};
-  std::vector<TraceEvent> relevant_events = {};
+  // those of an application from the marked operations. They have the form of event_json().
+  std::vector<std::string> direct_events = {};
+  std::vector<std::string> relevant_events = {};
   // Empty, or the JSON of the causality curve, with times in seconds; `likely` and `certain` may be
   // missing or null:
   // {"points": [{"time": 1.5, "failed": 3, "runs": 8, "calm_fails": false}], "likely": 1,
