@@ -14,6 +14,7 @@
 #include "sim/report/focus.h"
 #include "sim/report/inspect.h"
 #include "sim/report/replica_query.h"
+#include "sim/report/trace_output.h"
 #include "sim/run/player.h"
 #include "sim/soak/ageing.h"
 #include "sim/soak/marathon.h"
