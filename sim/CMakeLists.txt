@@ -22,6 +22,14 @@ list(TRANSFORM invariant_lists REPLACE "(.+)" "#include \"\\1\"\n")
 list(JOIN invariant_lists "" invariant_lists)
 file(CONFIGURE OUTPUT include/all_invariants.inc CONTENT "${invariant_lists}")
 target_include_directories(lockstep_sim PUBLIC ${CMAKE_CURRENT_BINARY_DIR}/include)
+# --stats lists every allowance, also the unused ones.
+set(exclusion_names ${CMAKE_CURRENT_BINARY_DIR}/include/exclusion_names.inc)
+add_custom_command(OUTPUT exclusion_names.stamp BYPRODUCTS ${exclusion_names} DEPENDS list_exclusions.cmake ${sim_sources}
+                   COMMAND ${CMAKE_COMMAND} -DOUTPUT=${exclusion_names} -P ${CMAKE_CURRENT_SOURCE_DIR}/list_exclusions.cmake
+                   COMMAND ${CMAKE_COMMAND} -E touch exclusion_names.stamp)
+target_sources(lockstep_sim PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/exclusion_names.stamp)
+# clang-tidy needs the file before anything is built.
+execute_process(COMMAND ${CMAKE_COMMAND} -DOUTPUT=${exclusion_names} -P ${CMAKE_CURRENT_SOURCE_DIR}/list_exclusions.cmake)
 # The timeline page is compiled in.
 foreach(file page.html model.js key_events.js captions.js close_up.js plots.js view.js)
   string(MAKE_C_IDENTIFIER ${file} variable)

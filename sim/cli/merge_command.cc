@@ -75,6 +75,7 @@ void add_record(SweepRecord& sum, const SweepRecord& part) {
   sum.done.add(part.done);
   sum.cpu_time_us += part.cpu_time_us;
   for (const auto& [invariant, group] : part.failures) sum.failures[invariant].add(group);
+  for (const auto& [error, seeds] : part.objections.by_error()) sum.objections.add(error, seeds);
   for (const auto& [table, numbers] : part.counts)
     for (const auto& [name, number] : numbers) sum.counts[table][name] += number;
   std::erase_if(sum.never_reached,

@@ -39,6 +39,13 @@ void visit_coverage(Coverage& coverage, const CountVisitor& visit) {
     visit("tunable_seeds", tunable_rows()[i].name, coverage.instruments.tunables[i]);
   for (std::size_t i = 0; i < defence_rows().size(); ++i)
     visit("defence_seeds", defence_rows()[i].name, coverage.instruments.defences[i]);
+  for (std::size_t i = 0; const std::string_view name : exclusion_names())
+    visit("allowances", name, coverage.allowances[i++]);
+  for (std::size_t i = 0; i < coverage.errors.size(); ++i) {
+    visit("errors_judged", error_names()[i], coverage.errors[i].judged);
+    visit("objections", error_names()[i], coverage.errors[i].objections);
+    visit("objection_seeds", error_names()[i], coverage.errors[i].seeds);
+  }
 }
 
 // Gives each counter its name in a record. `visit` may change the counter.
@@ -162,6 +169,7 @@ void store_totals(SweepReport totals, SweepRecord& record) {
   const auto names = totals.never_reached();
   record.never_reached = {names.begin(), names.end()};
   record.warnings = totals.warnings;
+  record.objections = totals.objections;
 }
 
 void restore_totals(const SweepRecord& record, SweepReport& totals) {
@@ -171,6 +179,7 @@ void restore_totals(const SweepRecord& record, SweepReport& totals) {
   });
   totals.seeds = record.done.count();
   totals.warnings = record.warnings;
+  totals.objections = record.objections;
   for (const auto& [invariant, group] : record.failures)
     for (const std::uint64_t seed : group.seeds.seeds()) totals.violated[seed] = invariant;
 }

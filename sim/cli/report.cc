@@ -96,6 +96,7 @@ std::string encode(const SeedReport& report) {
   out.string(violation.text);
   out.i64(violation.when.time_since_epoch().count());
   out.string(violation.place);
+  out.string(report.causes);
   out.boolean(report.interrupted);
   out.string(report.diagnosis);
   out.string(report.error);
@@ -137,6 +138,7 @@ Result<SeedReport> decode_report(std::string_view bytes) {
   violation.text = in.string();
   violation.when = TimePoint(Duration(in.i64()));
   violation.place = in.string();
+  report.causes = in.string();
   report.interrupted = in.boolean();
   report.diagnosis = in.string();
   report.error = in.string();
@@ -163,6 +165,9 @@ void SweepReport::add(const SeedReport& report) {
   leaders += report.leaders;
   entries += report.entries;
   coverage.add(report.coverage);
+  for (std::size_t i = 0; i < report.coverage.errors.size(); ++i)
+    if (report.coverage.errors[i].objections > 0)
+      objections.add(std::string(error_names()[i]), SeedSet({report.seed, report.seed}));
   virtual_time += std::chrono::floor<std::chrono::microseconds>(report.virtual_time);
   for (std::size_t i = 0; i < kActs; ++i) {
     counts[i].ok += report.counts[i].ok;
@@ -197,6 +202,14 @@ std::string summary_line(const SweepReport& report) {
                      report.virtual_time / std::chrono::minutes(1) % 60, totals_text(report));
 }
 
+std::string objection_lines(const ObjectionSeeds& objections) {
+  std::string text;
+  for (const auto& [error, seeds] : objections.by_error())
+    text += fmt::format("note: the ledger found no cause for '{}' in {} {}\n", error,
+                        seeds.count() == 1 ? "seed" : "seeds", seeds.text());
+  return text;
+}
+
 std::string coverage_line(const std::vector<std::string>& names, bool is_error) {
   if (names.empty()) return {};
   if (is_error)
@@ -206,17 +219,21 @@ std::string coverage_line(const std::vector<std::string>& names, bool is_error) 
 }
 
 std::string describe(const SeedReport& report, bool stats) {
-  return fmt::format(
-      "{}\n{}\n{:.3f} s of virtual time, {}\n{}hash {:016x}\n",
-      report.is_replay ? "the plan passed" : run_name(report), report.swarm,
-      static_cast<double>(report.virtual_time / milliseconds(1)) / 1000, totals_text(report),
-      stats ? counts_text(report.counts) + stale_text(report.staleness) : "", report.hash);
+  return fmt::format("{}\n{}\n{:.3f} s of virtual time, {}\n{}hash {:016x}\n",
+                     report.is_replay ? "the plan passed" : run_name(report), report.swarm,
+                     static_cast<double>(report.virtual_time / milliseconds(1)) / 1000,
+                     totals_text(report),
+                     stats ? report.coverage.describe_excuses(false) + counts_text(report.counts) +
+                                 stale_text(report.staleness)
+                           : "",
+                     report.hash);
 }
 
 std::string describe(const SweepReport& report, bool stats) {
   std::string text = summary_line(report);
   if (stats)
-    text += report.coverage.describe() + counts_text(report.counts) + stale_text(report.staleness);
+    text += report.coverage.describe() + counts_text(report.counts) + stale_text(report.staleness) +
+            objection_lines(report.objections);
   if (const auto missing = report.missing(); !missing.empty())
     text += coverage_line(missing, true);
   else if (report.seeds >= SweepReport::kCoverageNoteSeeds)

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "sim/cli/options.h"
+#include "sim/cli/record/objection_seeds.h"
 #include "sim/run/run.h"
 
 namespace lockstep::sim {
@@ -36,6 +37,7 @@ struct SweepReport {
   std::uint64_t leaders = 0;
   std::uint64_t entries = 0;
   Coverage coverage;
+  ObjectionSeeds objections;
   std::chrono::microseconds virtual_time{};  // Nanoseconds would overflow after 292 years.
   std::array<Record::Count, kActs> counts{};
   Staleness staleness;
@@ -60,6 +62,8 @@ struct SweepReport {
 
 // The first line of describe(): the numbers of seeds and failures, and the totals.
 std::string summary_line(const SweepReport& report);
+// A note for each kind of error to which the ledger of causes has objected, with its lowest seeds.
+std::string objection_lines(const ObjectionSeeds& objections);
 // A line that lists what a sweep never exercised, as an error or a note. Empty without names.
 std::string coverage_line(const std::vector<std::string>& names, bool is_error);
 

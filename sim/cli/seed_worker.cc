@@ -10,6 +10,7 @@
 
 #include "sim/cli/histories.h"
 #include "sim/cli/output_files.h"
+#include "sim/machine/util/exclusion_counts.h"
 #include "sim/oracles/invariants.h"
 #include "sim/report/focus.h"
 #include "sim/report/inspect.h"
@@ -86,6 +87,7 @@ SeedReport SeedWorker::run(std::uint64_t seed) {
 }
 
 SeedReport SeedWorker::run_once(const RunOptions& run) {
+  reset_exclusion_counts();
   if (options_.run_instead) return options_.run_instead(seed_, run);
   if (options_.plan) return run_plan(*options_.plan, run, {}, options_.workload.get());
   if (options_.days > 0) return run_ageing(seed_, options_.days, run);

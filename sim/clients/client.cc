@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/clients/full_disks.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 #include "sql/database.h"
 
@@ -47,6 +48,7 @@ void cancel_a_write(World& world, std::uint64_t choice) {
   if (!leader) return;
   world.machine(*leader).as_step([&world, choice](node::Node& node) {
     const auto writes = node.writes();
+    if (!writes.empty()) world.trace().causes().note(CauseKind::cancellation);
     if (!writes.empty() && node.cancel_write(writes[choice % writes.size()].id))
       world.trace().count(Sign::cancelled_write);
   });

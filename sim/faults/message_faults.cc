@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/trace_raft.h"
 #include "sim/plan/message_pick.h"
 
@@ -79,6 +80,7 @@ void MessageFaults::carry(Message message) {
   if (std::ranges::count(faults, Verb::drop_messages) > 0) {
     if (trace.enabled())
       trace_drop(trace, message.to, {message.frame, message.number}, "drop_messages");
+    trace.causes().note(CauseKind::lost_message, {message.from, message.to});
     return trace.count(Sign::lost_frame);
   }
   if (std::ranges::count(faults, Verb::duplicate_messages) > 0) {
@@ -89,6 +91,8 @@ void MessageFaults::carry(Message message) {
   const auto hold = std::ranges::find(picked, Verb::hold_messages, &PlanStep::verb);
   if (hold == picked.end()) return deliver(std::move(message));
   trace.count(Sign::clogged_frame);
+  trace.causes().note(CauseKind::late_message, {message.from, message.to},
+                      hold->duration(Param::length));
   begin({*hold, std::move(message)});
 }
 

@@ -2,6 +2,7 @@
 #include <optional>
 #include "sim/faults/nemesis.h"
 #include "sim/faults/table.h"
+#include "sim/machine/cause_ledger.h"
 
 namespace lockstep::sim {
 
@@ -22,6 +23,7 @@ void inject_transfer(const Injection& in) {
   if (const auto named = in.step.node(Param::to))
     successor = NodeId{in.world.machine(*named).name()};
   in.world.machine(*leader).as_step([&trace = in.world.trace(), successor](node::Node& node) {
+    trace.causes().note(CauseKind::leadership_transfer);
     node.transfer_leadership(successor, [&trace](const Status& status) {
       if (status) trace.count(Sign::handed_over);
     });

@@ -11,7 +11,7 @@ std::span<const Feature> all_features() {
       transactions_feature(), changes_feature(),    service_feature(), registers_feature(),
       sql_feature(),          client_feature(),     archive_feature(), backup_feature(),
       undo_feature(),         lifecycle_feature(),  storage_feature(), claims_feature(),
-      descriptions_feature(), fixed_time_feature(),
+      descriptions_feature(), fixed_time_feature(), causes_feature(),
   };
   return kFeatures;
 }

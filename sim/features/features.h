@@ -8,6 +8,7 @@ namespace lockstep::sim {
 Feature admin_feature();
 Feature archive_feature();
 Feature backup_feature();
+Feature causes_feature();
 Feature changes_feature();
 Feature claims_feature();
 Feature client_feature();

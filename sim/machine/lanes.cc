@@ -1,6 +1,7 @@
 #include "sim/machine/lanes.h"
 
 #include "base/check.h"
+#include "sim/machine/cause_ledger.h"
 
 namespace lockstep::sim {
 namespace {
@@ -58,6 +59,7 @@ std::size_t SimLanes::jobs() const {
 
 void SimLanes::hold_applier(bool held) {
   applier_held_ = held;
+  trace_.causes().set_active(CauseKind::stalled_worker, {options_.node}, held);
   if (Lane& lane = lane_of({env::LaneKind::apply, 0}); !lane.busy) start_next(lane);
 }
 
@@ -93,6 +95,7 @@ void SimLanes::go_on(Lane& lane) {
   if (lane.fiber->idle()) return worked(lane);
   const Duration wait = lane.fiber->wait() + options_.take_disk_time();
   lane.disk_wait += wait;
+  note_wait(lane, wait);
   gate_->at(queue_.now() + wait, Wake::job, [this, &lane] { go_on(lane); });
 }
 
@@ -143,7 +146,14 @@ void SimLanes::worked(Lane& lane) {
   const Duration disk_time = options_.take_disk_time();
   lane.disk_wait += disk_time;
   const Duration took = computing + disk_time;
+  note_wait(lane, took);
   gate_->at(queue_.now() + took, Wake::lane, [this, &lane] { finish(lane); });
+}
+
+void SimLanes::note_wait(const Lane& lane, Duration rest) {
+  const CauseKind cause =
+      lane.kind == env::LaneKind::execute ? CauseKind::slow_statement : CauseKind::slow_job;
+  trace_.causes().note_delay(cause, {options_.node}, lane.disk_wait, rest);
 }
 
 void SimLanes::finish(Lane& lane) {

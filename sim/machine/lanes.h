@@ -34,6 +34,7 @@ class SimLanes final : public env::Lanes {
     Duration pause_max = milliseconds(1);
     // A write pauses for up to this long each time SQLite calls its progress handler.
     Duration statement_pause_max = microseconds(50);
+    std::size_t node = 0;  // The number of the machine, for the ledger of causes.
     // What the last job's disk operations took.
     std::function<Duration()> take_disk_time;
     // Asked after each work: has the disk died? If so the process is dead already.
@@ -96,6 +97,7 @@ class SimLanes final : public env::Lanes {
   void go_on(Lane& lane);
   void worked(Lane& lane);
   void finish(Lane& lane);
+  void note_wait(const Lane& lane, Duration rest);
 
   EventQueue& queue_;
   Trace& trace_;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/outlet.h"
 #include "sim/machine/util/turn_watch.h"
 
@@ -20,9 +21,10 @@ Machine::Machine(EventQueue& queue, Trace& trace, SimNetwork& network, MachineHo
       disk_rng_(rng.derive("disk speed")),
       disk_(rng.derive("disk")),
       clock_(queue, options_.clock),
-      scarcity_(queue, trace, rng.derive("scarcity"), options_.scarcity),
+      scarcity_(queue, trace, rng.derive("scarcity"), options_.scarcity, options_.number),
       disk_speed_(options_.disk_speed) {
   trace_.name_node(options_.number, options_.name);
+  trace_.causes().begin(CauseKind::node_down, {options_.number});
   watch_disk();
 }
 
@@ -94,6 +96,7 @@ std::unique_ptr<api::NodeRuntime> Machine::new_runtime() {
   runtime->sim_turns = std::make_unique<SimTurns>(queue_, clock_, runtime->gate,
                                                   rng.derive("turns"), options_.turns);
   SimLanes::Options lanes = options_.lanes;
+  lanes.node = options_.number;
   lanes.take_disk_time = [this] { return take_disk_time(); };
   lanes.died = [this] { return check_disk_death(); };
   runtime->sim_lanes =
@@ -110,6 +113,9 @@ void Machine::Runtime::stop() {
   sim_lanes->end_jobs();
   sim_turns.reset();
   sim_lanes.reset();
+  for (const CauseKind cause :
+       {CauseKind::stalled_worker, CauseKind::slow_job, CauseKind::slow_statement})
+    machine.trace_.causes().end(cause, {machine.number()});
 }
 
 node::NodeOptions Machine::node_options(std::uint64_t /*incarnation*/) {
@@ -166,6 +172,8 @@ void Machine::node_failed(const node::End& end) {
 
 void Machine::stop(bool leave_cluster) {
   if (!alive()) return;
+  trace_.causes().begin(CauseKind::node_down, {options_.number});
+  if (leave_cluster) trace_.causes().note(CauseKind::membership_change);
   process_->gate->pass(Wake::message, [this, leave_cluster] {
     process_->supervisor->stop("stopping on SIGTERM", leave_cluster);
   });
@@ -184,6 +192,7 @@ void Machine::stop_finished(const Status& status) {
 }
 
 void Machine::node_started(node::Node& node) {
+  if (!stopping()) trace_.causes().end(CauseKind::node_down, {options_.number});
   for (const auto& service : process_->services) service(&node);
 }
 
@@ -199,7 +208,9 @@ void Machine::reopening(const node::End& reason) {
   });
 }
 
+// A process that ends without a fault, or without its removal, violates an invariant of its own.
 void Machine::kill_gates() {
+  trace_.causes().begin(CauseKind::node_down, {options_.number});
   end_pause();
   process_->gate->kill();
   if (process_->runtime != nullptr) process_->runtime->gate->kill();

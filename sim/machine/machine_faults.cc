@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/machine.h"
 
 namespace lockstep::sim {
@@ -22,6 +23,7 @@ std::string_view worker_name(env::LaneKind lane) {
 void Machine::pause() {
   if (!alive()) return;
   trace_.emit(EventKind::fault, "pause", options_.number);
+  trace_.causes().begin(CauseKind::pause, {options_.number});
   if (!paused_at_) paused_at_ = clock_.now();
   process_->gate->pause();
   inner_gate()->pause();
@@ -36,6 +38,7 @@ void Machine::resume() {
 }
 
 void Machine::end_pause() {
+  trace_.causes().end(CauseKind::pause, {options_.number});
   if (const auto since = std::exchange(paused_at_, std::nullopt))
     frozen_time_ += clock_.now() - *since;
 }
@@ -44,6 +47,7 @@ void Machine::stall(env::LaneKind lane, Duration span) {
   if (!has_workers()) return;
   trace_.emit_fault_until(queue_.now() + span, "stall", options_.number,
                           {{"worker", worker_name(lane)}});
+  trace_.causes().note(CauseKind::stalled_worker, {options_.number}, span);
   process_->runtime->sim_lanes->stall(lane, queue_.now() + span);
   if (lane != env::LaneKind::read) return;
   for (const env::LaneKind other : {env::LaneKind::long_read, env::LaneKind::compute})
@@ -69,12 +73,14 @@ void Machine::clock_changed() {
 void Machine::set_drift(std::int64_t ppm) {
   trace_.emit(ppm == 0 ? EventKind::heal : EventKind::fault, "clock_drift", options_.number,
               {{"ppm", ppm}});
+  trace_.causes().set_active(CauseKind::clock_skew, {options_.number}, ppm != 0);
   clock_.set_drift(ppm);
   clock_changed();
 }
 
 void Machine::jump_clock(Duration by) {
   trace_.emit(EventKind::fault, "clock_jump", options_.number, {{"by", by}});
+  trace_.causes().note(CauseKind::clock_skew, {options_.number});
   clock_.jump(by);
   if (!paused_at_) frozen_time_ += by;
   clock_changed();

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/machine.h"
 #include "storage/log/log_format.h"
 
@@ -67,6 +68,9 @@ std::unique_ptr<LogSink> Machine::new_log() {
 }
 
 void Machine::watch_disk() {
+  disk_.watch_space([this](bool is_limited) {
+    trace_.causes().set_active(CauseKind::full_disk, {options_.number}, is_limited);
+  });
   disk_.before_each([this] {
     if (has_workers()) process_->runtime->sim_lanes->may_pause();
   });

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/trace_raft.h"
 
 namespace lockstep::sim {
@@ -58,11 +59,13 @@ void SimNetwork::send(std::size_t from, const std::string& address, std::string 
   else if (trace_.enabled())
     trace_unreachable(trace_, from, address, {frame, frames_sent_});
   if (watch_) watch_(from, frame);
-  if (found == addresses_.end()) return;  // Legal: an address that nobody listens at.
+  // Legal: an address that nobody listens at.
+  if (found == addresses_.end()) return trace_.causes().note(CauseKind::lost_message, {from});
   const std::size_t to = found->second;
   const bool is_cut = link(from, to).cut;
   if (is_cut || rng_.chance(options_.loss_per_10k, 10'000)) {
     trace_.count(is_cut ? Sign::cut_frame : Sign::lost_frame);
+    trace_.causes().note(CauseKind::lost_message, {from, to});
     if (trace_.enabled())
       trace_drop(trace_, to, {frame, frames_sent_}, is_cut ? "partition" : "loss");
     // Or it was only held up, and what comes late is no copy of anything.
@@ -111,7 +114,7 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
   Link& way = link(from, to);
   if (way.bytes + frame->size() > options_.link_bytes_max) {
     if (trace_.enabled()) trace_drop(trace_, to, {*frame, frames_sent_}, "link_full");
-    return;
+    return trace_.causes().note(CauseKind::lost_message, {from, to});
   }
   if (way.clogged_until > queue_.now()) trace_.count(Sign::clogged_frame);
   TimePoint when = through(way, frame->size()) + draw_delay() +
@@ -119,10 +122,14 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
   if (options_.in_order) when = std::max(when, way.last_delivery);
   way.last_delivery = std::max(way.last_delivery, when);
   way.bytes += frame->size();
+  const Duration delay = when - queue_.now();
+  for (const CauseKind cause : {CauseKind::late_message, CauseKind::slow_round_trip})
+    trace_.causes().note_delay(cause, {from, to}, delay, delay);
   queue_.at(when, [this, from, to, number = frames_sent_, frame = std::move(frame)] {
     Link& arrived = link(from, to);
     arrived.bytes -= frame->size();
     if (arrived.cut && trace_.enabled()) trace_drop(trace_, to, {*frame, number}, "partition");
+    if (arrived.cut) trace_.causes().note(CauseKind::lost_message, {from, to});
     if (arrived.cut) return trace_.count(Sign::cut_frame);
     trace_.add("deliver", from, to);
     deliver_(from, to, *frame, number);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/cause_ledger.h"
 
 namespace lockstep::sim {
 namespace {
@@ -13,10 +14,11 @@ constexpr std::uint64_t kSlowPiecesMax = 30;
 
 }  // namespace
 
-Scarcity::Scarcity(EventQueue& queue, Trace& trace, Rng rng, Options options)
+Scarcity::Scarcity(EventQueue& queue, Trace& trace, Rng rng, Options options, std::size_t node)
     : queue_(queue),
       trace_(trace),
       rng_(rng),
+      node_(node),
       budget_(options ? std::make_shared<sql::MemoryBudget>(kBudgetBytes, *options) : nullptr) {}
 
 void Scarcity::govern(node::NodeOptions& node) {
@@ -64,6 +66,7 @@ void Scarcity::process_ended() {
 
 void Scarcity::set_full(bool is_full) {
   if (std::exchange(is_full_, is_full) == is_full) return;
+  trace_.causes().set_active(CauseKind::memory_pressure, {node_}, is_full);
   budget_->change(sql::MemoryFor::read, is_full ? 0 : kBudgetBytes, is_full ? kBudgetBytes : 0,
                   /*is_forced=*/true);
 }

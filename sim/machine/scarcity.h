@@ -18,8 +18,8 @@ class Scarcity {
  public:
   using Options = std::optional<sql::MemoryBudget::Grain>;  // nothing: there is none
 
-  // `queue` and `trace` outlive it.
-  Scarcity(EventQueue& queue, Trace& trace, Rng rng, Options options);
+  // `queue` and `trace` outlive it. `node` is the number of the machine.
+  Scarcity(EventQueue& queue, Trace& trace, Rng rng, Options options, std::size_t node);
 
   // Makes the node and the handler of a process draw on the memory. Those
   // are destroyed first.
@@ -41,6 +41,7 @@ class Scarcity {
   EventQueue& queue_;
   Trace& trace_;
   Rng rng_;
+  const std::size_t node_;
   const std::shared_ptr<sql::MemoryBudget> budget_;
   bool is_allowed_ = true;
   bool is_full_ = false;

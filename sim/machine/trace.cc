@@ -4,7 +4,13 @@
 
 #include <algorithm>
 
+#include "sim/machine/cause_ledger.h"
+
 namespace lockstep::sim {
+
+Trace::Trace() : causes_(std::make_unique<CauseLedger>(now_)) {}
+
+Trace::~Trace() = default;
 
 // Far cheaper than a call of the hash. Each step is one to one, so no difference is lost in it.
 void Trace::mix(std::uint64_t number) {

@@ -6,6 +6,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,6 +21,8 @@
 
 namespace lockstep::sim {
 
+class CauseLedger;
+
 class Trace {
  public:
   using Sink = std::function<void(const TraceEvent& event)>;
@@ -27,6 +30,11 @@ class Trace {
       std::function<void(Moment moment, std::size_t node, std::optional<std::size_t> peer)>;
   // In place of a machine's number, for an event of the whole cluster.
   static constexpr std::size_t kCluster = SIZE_MAX;
+
+  Trace();
+  ~Trace();
+  Trace(const Trace&) = delete;
+  Trace& operator=(const Trace&) = delete;
 
   // Events go to `sink` from now on; null turns them off. Events are never hashed, and neither a
   // sink nor the code that emits them may change the run.
@@ -61,6 +69,8 @@ class Trace {
   // Counts a sign; not hashed.
   void count(Sign sign) { ++signs_[static_cast<std::size_t>(sign)]; }
   [[nodiscard]] const Signs& signs() const { return signs_; }
+  // What the simulator has done to nodes and links. It is not hashed.
+  [[nodiscard]] CauseLedger& causes() { return *causes_; }
 
   [[nodiscard]] std::uint64_t hash() const { return hash_.value() ^ numbers_; }
   [[nodiscard]] std::uint64_t records() const { return records_; }
@@ -73,6 +83,7 @@ class Trace {
   std::uint64_t records_ = 0;
   Signs signs_{};
   TimePoint now_{};
+  std::unique_ptr<CauseLedger> causes_;
   std::uint64_t step_ = 0;
   Sink sink_;
   std::function<void(TimePoint next)> hook_;

@@ -20,6 +20,7 @@ constexpr std::size_t kWrapColumn = 120;
 constexpr std::size_t kEventColumnsMax = 170;
 constexpr std::size_t kActualLinesMax = 8;
 constexpr std::size_t kFindingLinesMax = 5;
+constexpr std::size_t kCauseLinesMax = 3;
 constexpr std::size_t kErrorLinesMax = 3;
 constexpr std::size_t kDrillLogLinesMax = 15;
 // It begins the last line of the violation of a workload file's invariant.
@@ -78,6 +79,13 @@ void add_advice(const std::string& text, Lines& out) {
   const Lines lines = wrapped(check::printable(text));
   for (const std::string& line : lines)
     out.push_back((&line == lines.data() ? "advice:   " : "          ") + line);
+}
+
+void add_causes(const std::string& text, Lines& out) {
+  Lines lines = wrapped(check::printable(text));
+  lines.resize(std::min(lines.size(), kCauseLinesMax));
+  for (const std::string& line : lines)
+    out.push_back((&line == lines.data() ? "causes:   " : "          ") + line);
 }
 
 // The settings stay on one line, from which they can be copied into a plan.
@@ -149,6 +157,7 @@ std::string failure_report(const SeedReport& report, const Evidence* evidence,
   // The text of a crash already names its place.
   if (!violation.place.empty() && violation.rule != kCrashed)
     lines.push_back("reported at " + violation.place);
+  add_causes(report.causes, lines);
   if (evidence != nullptr) add_findings(evidence->findings, lines);
   add_configuration(report.swarm, lines);
   if (evidence != nullptr && violation.text.contains(kOtherClusterLine))

@@ -67,6 +67,12 @@ void Coverage::add(const Coverage& other) {
   add_each(refusals, other.refusals);
   add_each(judged, other.judged);
   add_each(workloads, other.workloads);
+  add_each(allowances, other.allowances);
+  for (std::size_t i = 0; i < errors.size(); ++i) {
+    errors[i].judged += other.errors[i].judged;
+    errors[i].objections += other.errors[i].objections;
+    errors[i].seeds += other.errors[i].seeds;
+  }
   add_each(instruments.tunables, other.instruments.tunables);
   add_each(instruments.defences, other.instruments.defences);
 }
@@ -94,8 +100,23 @@ std::string Coverage::describe() const {
   return text + "workloads (seeds that ran them):\n" + clients.text() +
          "coverage probes (times reached):\n" + rare.text() +
          "tunables (seeds that used a varied value):\n" + tunables.text() +
-         "defensive branches (seeds that took them):\n" + defences.text() +
+         "defensive branches (seeds that took them):\n" + defences.text() + describe_excuses(true) +
          "invariants (times checked, not times violated):\n" + rules.text();
+}
+
+std::string Coverage::describe_excuses(bool is_complete) const {
+  std::string text = fmt::format("{:>11}{:>11}{:>11} kind of error, in the ledger of causes\n",
+                                 "judged", "objections", "seeds");
+  for (std::size_t i = 0; i < errors.size(); ++i)
+    if (is_complete || errors[i].judged > 0)
+      text += fmt::format("{:>11}{:>11}{:>11} {}\n", errors[i].judged, errors[i].objections,
+                          errors[i].seeds, error_names()[i]);
+  // The names are too long for two columns.
+  text += "allowances and exclusions (times used):\n";
+  for (std::size_t i = 0; i < allowances.size(); ++i)
+    if (is_complete || allowances[i] > 0)
+      text += fmt::format("{:>11} {}\n", allowances[i], exclusion_names()[i]);
+  return text;
 }
 
 std::vector<std::string> Coverage::missing(std::uint64_t seeds) const {
@@ -139,6 +160,12 @@ void encode(const Coverage& coverage, Encoder& out) {
   for (const std::uint64_t count : coverage.workloads) out.u64(count);
   for (const std::uint64_t count : coverage.instruments.tunables) out.u64(count);
   for (const std::uint64_t count : coverage.instruments.defences) out.u64(count);
+  for (const std::uint64_t count : coverage.allowances) out.u64(count);
+  for (const ErrorCount& error : coverage.errors) {
+    out.u64(error.judged);
+    out.u64(error.objections);
+    out.u64(error.seeds);
+  }
 }
 
 Coverage decode_coverage(Decoder& in) {
@@ -154,6 +181,12 @@ Coverage decode_coverage(Decoder& in) {
   for (std::uint64_t& count : coverage.workloads) count = in.u64();
   for (std::uint64_t& count : coverage.instruments.tunables) count = in.u64();
   for (std::uint64_t& count : coverage.instruments.defences) count = in.u64();
+  for (std::uint64_t& count : coverage.allowances) count = in.u64();
+  for (ErrorCount& error : coverage.errors) {
+    error.judged = in.u64();
+    error.objections = in.u64();
+    error.seeds = in.u64();
+  }
   return coverage;
 }
 

@@ -7,8 +7,10 @@
 
 #include "base/codec.h"
 #include "sim/faults/fault_tally.h"
+#include "sim/features/causes/error_counts.h"
 #include "sim/machine/disk/disk.h"
 #include "sim/machine/signs.h"
+#include "sim/machine/util/exclusion_counts.h"
 #include "sim/oracles/violation.h"
 #include "sim/run/workloads.h"
 #include "sim/world/instruments/run_instruments.h"
@@ -23,10 +25,15 @@ struct Coverage {
   InstrumentCounts instruments;
   // The seeds that ran each of workload_names().
   std::vector<std::uint64_t> workloads = std::vector<std::uint64_t>(workload_names().size());
+  // The uses of each of exclusion_names().
+  std::vector<std::uint64_t> allowances = std::vector<std::uint64_t>(exclusion_names().size());
+  ErrorCounts errors = ErrorCounts(error_names().size());
 
   void add(const Coverage& other);
   // A table with a line for each.
   [[nodiscard]] std::string describe() const;
+  // The two tables of errors and allowances alone. `is_complete` includes the rows with a zero.
+  [[nodiscard]] std::string describe_excuses(bool is_complete) const;
   // Names of what never had an effect, or was never judged, though so many seeds should have seen
   // it.
   [[nodiscard]] std::vector<std::string> missing(std::uint64_t seeds) const;

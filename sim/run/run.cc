@@ -13,6 +13,8 @@
 #include "sim/clients/final/finale.h"
 #include "sim/faults/nemesis.h"
 #include "sim/faults/recorder.h"
+#include "sim/features/causes/error_judge.h"
+#include "sim/machine/util/exclusion_counts.h"
 #include "sim/run/calm.h"
 #include "sim/run/plan_settings.h"
 #include "sim/run/recovery.h"
@@ -119,6 +121,7 @@ std::string run_name(const SeedReport& report) {
 }
 
 SeedReport run_seed(std::uint64_t seed, const RunOptions& options) {
+  reset_exclusion_counts();
   Swarm swarm = draw_sweep_swarm(seed);
   swarm.safety *= options.scale;
   SeedReport report;
@@ -207,6 +210,8 @@ void complete_report(World& world, SeedReport& report) {
   report.coverage.signs = world.trace().signs();
   report.coverage.instruments = world.instruments().counts();
   report.coverage.judged = world.violations().judged();
+  report.coverage.allowances = exclusion_counts();
+  report.coverage.errors = world.part<ErrorJudge>().counts();
   report.entries = world.raft_oracle().committed().size();
   for (std::size_t i = 0; i < world.size(); ++i)
     for (std::size_t what = 0; what < kRefusals; ++what)
@@ -214,6 +219,8 @@ void complete_report(World& world, SeedReport& report) {
   report.virtual_time = world.now().time_since_epoch();
   report.violation = world.violations().first();
   if (report.violation && report.violation->rule.empty()) report.violation.reset();  // Given up.
+  if (report.violation && is_about_causes(report.violation->rule))
+    report.causes = world.part<ErrorJudge>().latest_causes(report.violation->when);
 }
 
 }  // namespace lockstep::sim

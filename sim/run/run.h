@@ -66,6 +66,7 @@ struct SeedReport {
   std::array<Record::Count, kActs> counts{};
   Staleness staleness;
   std::optional<Violation> violation;
+  std::string causes;  // The ledger's latest entries, if the violation is about a missing cause.
   bool interrupted = false;  // A signal ended the process; this describes the run up to then.
   std::string diagnosis;     // The failure report, if the run was a replay that collected evidence.
   std::string error;         // Why the output that the options ask for could not be produced.

@@ -29,9 +29,7 @@ void AgedFaults::strike() {
     case 3:
       term_.reset();
       world.trace().emit(EventKind::admin, "transfer_leadership", cluster_.leader());
-      return world.machine(cluster_.leader()).as_step([](node::Node& node) {
-        node.transfer_leadership(std::nullopt, [](const Status&) {});
-      });
+      return world.transfer_leadership(cluster_.leader());
     default:
       term_.reset();
       for (std::size_t i = 0; i < world.size(); ++i)

@@ -78,7 +78,10 @@ void ClientLink::arrive(std::uint64_t id, std::size_t number, api::Request reque
                                   .start = machine.starts(),
                                   .since = queue_.now(),
                                   .target = request.target});
-  auto take_response = [this, id, witness = std::move(witness)](api::Response response) {
+  Witness watcher = watch_arrival ? watch_arrival(number, request) : nullptr;
+  auto take_response = [this, id, watcher = std::move(watcher),
+                        witness = std::move(witness)](api::Response response) {
+    if (watcher) watcher(response);
     if (witness) witness(response);
     answered(id, std::move(response));
   };

@@ -64,6 +64,9 @@ class ClientLink {
 
   // May complete each request before it is sent.
   std::function<void(api::Request&)> on_send;
+  // Called when a request reaches a process. What it returns, unless that is null, sees the
+  // response.
+  std::function<Witness(std::size_t machine, const api::Request&)> watch_arrival;
   // Called with the machine and the request's target when a node responds.
   Signal<std::size_t, std::string_view, const api::Response&> on_response;
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
@@ -116,6 +117,7 @@ void World::allow_recovery() {
   // A recovery replaces all members at once. The checks resume when every node has finished it.
   if (excluded("membership checks after a forced recovery")) raft_oracle_->allow_recovery();
   recovery_allowed_ = true;
+  trace_.causes().note(CauseKind::forced_recovery);
 }
 
 void World::recover_with(std::size_t machine, std::optional<raft::Membership> members) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/life_oracle.h"
 #include "sim/world/feature.h"
@@ -60,6 +61,7 @@ World::World(std::uint64_t seed, Swarm swarm, Trace::Sink events)
   network_.on_deliver(
       [this](std::size_t from, std::size_t to, std::string frame, std::uint64_t number) {
         if ((from < size()) != (to < size())) trace_.count(Sign::crossed_frame);
+        if (from < size() && to >= size()) trace_.causes().note(CauseKind::lost_message, {from});
         if (to >= size()) return neighbours_->receive(to, std::move(frame), number);
         if (machines_[to]->running() && std::exchange(lives_[to].moved, false))
           trace_.count(Sign::moved);

@@ -101,6 +101,8 @@ class World final : public MachineHost {
   void change_member(std::size_t machine, Membership wanted, std::optional<std::size_t> asked = {});
   // Likewise for a removal, with the caution and the promise of DELETE /remove.
   void remove_member(std::size_t machine, std::optional<std::size_t> asked = {});
+  // Asks the machine to hand its leadership to `successor`, or to a voter of its own choice.
+  void transfer_leadership(std::size_t machine, std::optional<NodeId> successor = {});
   // What the machine was meant to be from the start.
   [[nodiscard]] Membership usual_membership(std::size_t machine) const;
   // For scenarios: from its next start on, the node continues with these members, whatever its log

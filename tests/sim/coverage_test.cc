@@ -85,11 +85,27 @@ TEST(Coverage, report_survives_its_way_from_a_worker) {
   report.coverage.faults[2] = {.drawn = 1, .struck = 5, .felt = 3};
   report.coverage.signs[4] = 7;
   report.coverage.judged[6] = 9;
+  report.coverage.allowances[3] = 2;
+  report.coverage.errors[1] = {.judged = 8, .objections = 4, .seeds = 1};
+  report.causes = "pause n1 at 1.000000";
   const auto back = decode_report(encode(report));
   ASSERT_TRUE(back.has_value());
   EXPECT_EQ(back->coverage.faults[2].felt, 3U);
   EXPECT_EQ(back->coverage.signs, report.coverage.signs);
   EXPECT_EQ(back->coverage.judged, report.coverage.judged);
+  EXPECT_EQ(back->coverage.describe_excuses(true), report.coverage.describe_excuses(true));
+  EXPECT_EQ(back->causes, report.causes);
+}
+
+TEST(Coverage, sweep_names_the_seeds_with_objections_and_passes) {
+  SweepReport sum;
+  SeedReport seed;
+  seed.coverage.errors[0] = {.judged = 5, .objections = 2, .seeds = 1};
+  for (seed.seed = 3; seed.seed <= 4; ++seed.seed) sum.add(seed);
+  const std::string text = describe(sum, true);
+  EXPECT_TRUE(text.contains(" 10          4          2 unavailable\n")) << text;
+  EXPECT_TRUE(text.contains("no cause for 'unavailable' in seeds 3..4\n")) << text;
+  EXPECT_TRUE(sum.violated.empty());
 }
 
 }  // namespace THIS_FILE

@@ -54,6 +54,19 @@ TEST(SeedSet, agrees_with_a_plain_set_at_both_ends_of_the_numbers) {
   }
 }
 
+TEST(SweepRecord, keeps_the_lowest_seeds_with_objections_outside_its_checksum) {
+  NamedRecord high = shard(91, 300);
+  NamedRecord low = shard(1, 90);
+  const std::string plain = record_json(low.record);
+  high.record.objections.add("busy", high.record.done);
+  low.record.objections.add("busy", SeedSet({7, 7}));
+  const std::string json = record_json(low.record);
+  EXPECT_TRUE(json.ends_with(plain.substr(plain.find("\"checksum\""))));
+  low.record = parse_record(json).value();
+  const SweepRecord merged = merge_records(std::vector{high, low}).value();
+  EXPECT_EQ(merged.objections.by_error().at("busy").words(), (Words{"7", "91..189"}));
+}
+
 TEST(SweepRecord, finished_seeds_stay_few_ranges_although_workers_differ_in_speed) {
   SimOptions options;
   options.jobs = 3;
@@ -82,6 +95,7 @@ TEST(SweepRecord, every_counter_of_coverage_survives) {
   for (std::uint64_t i = 1; i <= sizeof(Coverage); ++i) numbers.u64(i);
   Decoder in(numbers.view());
   SeedReport seed;
+  seed.seed = 1;
   seed.coverage = decode_coverage(in);
   seed.virtual_time = std::chrono::years(200);
   seed.counts[1] = {.ok = 1, .failed = 2, .unknown = 3};

@@ -70,6 +70,10 @@ json::object without_checksum(const SweepRecord& record) {
 // Release 0.7.0 computes the checksum from the keys that it knows, so it cannot cover later keys.
 void add_unchecked_members(const SweepRecord& record, json::object& out) {
   if (record.cpu_time_us > 0) out["cpu_time_us"] = record.cpu_time_us;
+  json::object objections;
+  for (const auto& [error, seeds] : record.objections.by_error())
+    objections[error] = strings_json(seeds.words());
+  if (!objections.empty()) out["objections"] = std::move(objections);
   json::value* failure = out["failures"].as_array().begin();
   for (const auto& [invariant, group] : record.failures) {
     json::object places;
@@ -127,6 +131,9 @@ SweepRecord read_members(const json::object& in) {
       record.counts[table.key()][count.key()] = count.value().to_number<std::uint64_t>();
   if (const json::value* const cpu_time = in.if_contains("cpu_time_us"))
     record.cpu_time_us = cpu_time->to_number<std::uint64_t>();
+  if (const json::value* const objections = in.if_contains("objections"))
+    for (const auto& each : objections->as_object())
+      record.objections.add(each.key(), read_seeds(each.value()).shared_with(record.done));
   return record;
 }
 

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "sim/cli/record/objection_seeds.h"
 #include "sim/cli/record/seed_set.h"
 
 namespace lockstep::sim {
@@ -47,6 +48,7 @@ struct SweepRecord {
   std::set<std::string> never_reached;            // As SweepReport::never_reached().
   std::map<std::uint64_t, std::string> warnings;  // As SweepReport::warnings.
   std::uint64_t cpu_time_us = 0;  // Of the seeds in `done`; 0 in a record of 0.7.0 or earlier.
+  ObjectionSeeds objections;      // Empty in such a record.
 
   [[nodiscard]] SeedSet missing() const { return SeedSet(sweep).without(done); }
   [[nodiscard]] SeedSet failed() const;

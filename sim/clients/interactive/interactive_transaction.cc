@@ -1,4 +1,5 @@
 #include "sim/clients/interactive/interactive_transaction.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
 
 #include <fmt/format.h>
@@ -97,9 +98,11 @@ void InteractiveTransaction::receive(const Exchange& exchange) {
 
 bool InteractiveTransaction::is_expected(const HranaError& error) const {
   const std::string& code = error.code;
-  if (code == "SQLITE_FULL") return options_.was_disk_full();
+  if (code == "SQLITE_FULL")
+    return options_.was_disk_full() && excluded("writes that fail on a full disk");
   if (code == "SQLITE_CONSTRAINT") return task_.act == Act::interactive_bank;  // An overdraft.
-  return is_rollback_error(code) || is_transient_error(code);
+  return (is_rollback_error(code) || is_transient_error(code)) &&
+         excluded("failures of interactive transactions");
 }
 
 void InteractiveTransaction::on_reply(const HranaReply& reply, bool is_whole_request_error) {

@@ -20,6 +20,7 @@
 #include "sim/features/admin/probe.h"
 #include "sim/features/admin/statistics_oracle.h"
 #include "sim/features/admin/users.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/oracles/committed_log.h"
 
 namespace lockstep::sim {
@@ -288,7 +289,7 @@ class AdminClient::Run {
   [[nodiscard]] std::string check_permission(const Sent& sent,
                                              const api::Response& response) const {
     const unsigned status = response.status;
-    if (status == 503) return "";
+    if (status == 503 && excluded("permissions of requests that get 503")) return "";
     if (is_forged(sent)) return status == 403 ? "" : "another site's page sent it; expected 403";
     if (!permits(sent.machine, sent))
       return status == 401 ? "" : "the node's users file does not allow it; expected 401";
@@ -325,7 +326,9 @@ class AdminClient::Run {
              .allowed = allowed});
     }
     // A busy node has not checked the password.
-    if (events == expected || (events.empty() && response.status == 503)) return "";
+    if (events == expected || (events.empty() && response.status == 503 &&
+                               excluded("audit events of requests that get 503")))
+      return "";
     const auto text = [](const std::vector<SimUsers::Audited>& list) {
       std::string out;
       for (const SimUsers::Audited& each : list)
@@ -337,7 +340,7 @@ class AdminClient::Run {
 
   [[nodiscard]] std::string check_envelope(const Probe& probe,
                                            const api::Response& response) const {
-    if (response.status == 503) return "";
+    if (response.status == 503 && excluded("administrative requests that get 503")) return "";
     if (std::ranges::count(probe.statuses, response.status) == 0)
       return fmt::format("expected HTTP {}", fmt::join(probe.statuses, " or "));
     const auto id =

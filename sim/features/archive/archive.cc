@@ -55,7 +55,7 @@ struct SimArchive::Bucket {
         policy(policy_in),
         store(world.queue(), world.trace(), world.rng().derive("archive store"), options),
         oracle(world.violations(), store, world.rng().derive("archive oracle")),
-        writers(world.violations(), policy) {
+        writers(world, policy) {
     store.observe(std::bind_front(&Bucket::observe, this));
   }
 

@@ -7,7 +7,10 @@
 #include <utility>
 
 #include "node/archive/catalog.h"
+#include "sim/features/causes/error_judge.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
+#include "sim/world/world.h"
 
 namespace lockstep::sim {
 namespace {
@@ -29,6 +32,17 @@ Term term_of_machine(const Machine& machine) {
 }
 
 }  // namespace
+
+ArchiveWriterOracle::ArchiveWriterOracle(World& world, const node::ArchivePolicy& policy)
+    : world_(world), violations_(world.violations()), policy_(policy) {}
+
+// A leader that finds a damaged object writes a new base, or starts a new history.
+bool ArchiveWriterOracle::is_excused_by_damage(std::string_view deed) {
+  if (!is_damaged_ || !excluded("damaged archives")) return false;
+  world_.part<ErrorJudge>().judge(
+      {.kind = ErrorKind::archive_rewrite, .text = deed, .since = world_.now()});
+  return true;
+}
 
 ArchiveWriterOracle::Writer& ArchiveWriterOracle::watch_clock(const Machine& machine) {
   Writer& writer = writers_[machine.number()];
@@ -106,13 +120,13 @@ void ArchiveWriterOracle::note_commits(Cluster& cluster, const Machine& machine,
 
 void ArchiveWriterOracle::check_new_history(TimePoint now, const Cluster& cluster,
                                             const Machine& machine) {
-  if (cluster.ends.empty() || (is_damaged_ && excluded("damaged archives"))) return;
+  if (cluster.ends.empty()) return;
   const End& end = std::ranges::max_element(cluster.ends, {}, [](const auto& each) {
                      return each.second.index;
                    })->second;
   if ((now < end.uploaded_at + kListedWithin && excluded("objects that a listing may lack")) ||
       end.index.next() < writers_[machine.number()].first_index ||
-      end.index > machine.node().applied())
+      end.index > machine.node().applied() || is_excused_by_damage("a leader starts a new history"))
     return;
   violations_.report(now, "archive loses part of its window",
                      fmt::format("{} started a new history, although its log continues the one "
@@ -141,6 +155,9 @@ void ArchiveWriterOracle::uploaded(TimePoint now, const Machine& machine,
   }
   if (name.kind == node::ObjectKind::base) check_order(now, cluster, name);
   if (name.kind == node::ObjectKind::start) check_base_is_due(now, cluster, machine, name);
+  if (name.kind == node::ObjectKind::start) bases_after_damage_.insert(name.writer);
+  if (name.kind == node::ObjectKind::base && bases_after_damage_.contains(name.writer))
+    world_.trace().causes().end(CauseKind::damaged_archive);
   if (name.kind == node::ObjectKind::base)
     cluster.bases.push_back({name, machine.number(), machine.starts(), term_of_machine(machine)});
 }
@@ -190,7 +207,6 @@ void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, con
 void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluster,
                                             const Machine& machine, const node::ObjectName& start) {
   Writer& writer = watch_clock(machine);
-  if (is_damaged_ && excluded("damaged archives")) return;
   if (writer.has_wall_jumped && excluded("archive times after a clock jump")) return;
   if (cluster.bases.empty()) return;
   const Base& last = cluster.bases.back();
@@ -201,6 +217,7 @@ void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluste
   violations_.judged("archive uploads in a loop");
   const Duration age = milliseconds(start.time.unix_ms - last.name.time.unix_ms);
   if (age < Duration::zero() || age + milliseconds(1) >= policy_.base_interval) return;
+  if (is_excused_by_damage("a leader starts a base before it is due")) return;
   writer.early_bases.insert(start.writer);
   if (writer.early_bases.size() > early_bases_max_ || !excluded("one early base"))
     violations_.report(now, "archive uploads in a loop",
@@ -210,6 +227,8 @@ void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluste
 
 void ArchiveWriterOracle::damaged(const std::string& name) {
   is_damaged_ = true;
+  bases_after_damage_.clear();
+  world_.trace().causes().begin(CauseKind::damaged_archive);
   // A second flip of a bit may undo the first.
   if (damage_cutoffs_.erase(name) != 0) return;
   const auto object = node::parse_object_name(name);

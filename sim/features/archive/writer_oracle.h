@@ -16,6 +16,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "node/archive/objects.h"
@@ -25,10 +26,11 @@
 
 namespace lockstep::sim {
 
+class World;
+
 class ArchiveWriterOracle {
  public:
-  ArchiveWriterOracle(Violations& violations, const node::ArchivePolicy& policy)
-      : violations_(violations), policy_(policy) {}
+  ArchiveWriterOracle(World& world, const node::ArchivePolicy& policy);
 
   // `all` has every machine, by number.
   void after_step(TimePoint now, const Machine& machine, const node::ArchiveStatus& status,
@@ -94,12 +96,15 @@ class ArchiveWriterOracle {
                    const node::ObjectName& name, const std::string& bytes);
   void check_base_is_due(TimePoint now, const Cluster& cluster, const Machine& machine,
                          const node::ObjectName& start);
+  [[nodiscard]] bool is_excused_by_damage(std::string_view deed);
   [[nodiscard]] bool was_damaged_young(const Cluster& cluster, const node::ObjectName& base,
                                        std::size_t machine) const;
 
+  World& world_;
   Violations& violations_;
   const node::ArchivePolicy policy_;
   bool is_damaged_ = false;
+  std::set<std::uint64_t> bases_after_damage_;  // The `writer` of those begun since the latest one.
   // For each damaged object, the latest retention cutoff of each machine before the damage, or 0
   // if its base did not exist yet.
   std::map<std::string, std::map<std::size_t, WallTime>> damage_cutoffs_;

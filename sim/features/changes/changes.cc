@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/clients/full_disks.h"
+#include "sim/features/causes/error_judge.h"
 #include "sim/machine/util/turn_watch.h"
 #include "sim/oracles/differential.h"
 #include "sim/world/proposals.h"
@@ -18,11 +19,15 @@ namespace {
 constexpr std::uint64_t kWebhookDelayMaxMs = 60;
 
 // The leader stamps its quota on each command. That counts only once a fault has filled a disk.
-bool lacks_disk_space(const World& world, const ProposedWrite& write) {
+bool lacks_disk_space(World& world, const ProposedWrite& write) {
   const auto has_small_quota = [](std::string_view command) {
     return !is_plenty(wire::decode_command(command).value().room);
   };
-  return has_filled_a_disk(world) && std::ranges::any_of(write.commands, has_small_quota);
+  if (!has_filled_a_disk(world) || !std::ranges::any_of(write.commands, has_small_quota))
+    return false;
+  world.part<ErrorJudge>().judge(
+      {.kind = ErrorKind::small_quota, .text = "an entry has a small quota", .since = world.now()});
+  return true;
 }
 
 WebhookSetup draw_webhook_setup(Rng rng) {

@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "base/duration.h"
+#include "sim/features/causes/error_judge.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
 
@@ -129,8 +130,11 @@ std::string CallWatch::objection_to_unknown(std::string_view message, Duration t
   // Over such a link, each attempt of a follower times out before the leader's reply can arrive.
   if (has_link_slower_than_steps(world_.swarm()) &&
       message.contains("timed out waiting for the leader's response") &&
-      excluded("steps whose timeout is shorter than a round trip"))
+      excluded("steps whose timeout is shorter than a round trip")) {
+    world_.part<ErrorJudge>().judge(
+        {.kind = ErrorKind::slow_steps, .text = message, .since = *call_.first_trouble});
     return "";
+  }
   if (call_.worked_since)
     return fmt::format("from {} s on, it reached a cluster that committed other writes for {}",
                        seconds_text(*call_.worked_since), to_string(kCalmSpan));

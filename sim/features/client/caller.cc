@@ -170,10 +170,14 @@ void Caller::judge(const client::Outcome& outcome, const Told& told,
   const bool is_stopped = ClientThread::current()->is_stopped();
   if (outcome.kind == OutcomeKind::cancelled)
     expect(kCauseRule, is_stopped || options.waiting.silence, "the caller has not cancelled it");
-  if (told.is_refused || told.has_lost_objects)
-    expect(kCauseRule,
-           is_stopped || !troubles_at_start_ || watch_.has_trouble_since(*troubles_at_start_),
-           "the connection lost its state, although no request has failed");
+  if (told.is_refused || told.has_lost_objects) {
+    // The server's errors count as trouble. The ledger of causes judges each of them by itself.
+    const bool has_cause = is_stopped || !troubles_at_start_
+                               ? excluded("state lost after a cancellation or a reset")
+                               : watch_.has_trouble_since(*troubles_at_start_) &&
+                                     excluded("state lost after a failed request");
+    expect(kCauseRule, has_cause, "the connection lost its state, although no request has failed");
+  }
   if (outcome.kind != OutcomeKind::unknown) return;
   const Duration timeout =
       std::min({options.timeout, is_stopped ? kCancelSettleTime : options.timeout,

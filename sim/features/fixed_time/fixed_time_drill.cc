@@ -46,8 +46,7 @@ class FixedTimeDrill : public Drill {
     if (!world_.leader()) return restore();
     const std::uint64_t choice = rng_.below(4);
     if (choice == 0) {
-      world_.machine(leader()).as_step(
-          [](node::Node& node) { node.transfer_leadership(std::nullopt, [](const Status&) {}); });
+      world_.transfer_leadership(leader());
     } else if (choice == 1) {
       world_.network().split(std::uint64_t{1} << leader());
     } else {

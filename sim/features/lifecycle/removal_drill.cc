@@ -13,6 +13,7 @@
 
 #include "sim/clients/drills/drill.h"
 #include "sim/clients/requests.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/oracles/life_oracle.h"
 #include "sim/world/world.h"
 #include "wire/frames.h"
@@ -179,7 +180,8 @@ class RemovalDrill : public Drill {
     deliver = world_.network().on_deliver(
         [&](std::size_t from, std::size_t to, std::string bytes, std::uint64_t id) {
           const auto frame = wire::decode_frame(bytes);
-          if (!frame || !is_lost(to, *frame)) deliver(from, to, std::move(bytes), id);
+          if (!frame || !is_lost(to, *frame)) return deliver(from, to, std::move(bytes), id);
+          world_.trace().causes().note(CauseKind::lost_message, {from, to});
         });
     scene();
     world_.network().on_deliver(std::move(deliver));
@@ -222,9 +224,7 @@ class RemovalDrill : public Drill {
     world_.run_for(seconds(3) + timeout * 3 / 4);
     for (const std::size_t next : {other, first}) {
       if (!world_.leader()) return;
-      world_.machine(leader()).as_step([to = name_of(next)](node::Node& node) {
-        node.transfer_leadership(NodeId{to}, [](const Status&) {});
-      });
+      world_.transfer_leadership(leader(), NodeId{name_of(next)});
       world_.run_until([&] { return world_.leader() == next; }, seconds(1));
     }
     world_.run_for(timeout + reap_delay_max());

@@ -107,9 +107,7 @@ class ReopenDrill {
     world_.machine(lagging).stall(env::LaneKind::image, 3 * raft.election_timeout);
     world_.network().heal(true);
     world_.run_for(raft.election_timeout);
-    world_.machine(sender).as_step([successor](node::Node& node) {
-      node.transfer_leadership(successor, [](const Status&) {});
-    });
+    world_.transfer_leadership(sender, successor);
     world_.run_for(3 * raft.election_timeout);
     converge();
   }

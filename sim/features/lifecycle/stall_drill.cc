@@ -82,9 +82,7 @@ class StallDrill {
     check_readyz(follower);
     const std::size_t successor = rng_.chance(2, 3) ? follower : rng_.below(world_.size());
     if (const auto leader = world_.leader())
-      world_.machine(*leader).as_step([to = world_.machine(successor).name()](node::Node& node) {
-        node.transfer_leadership(NodeId{to}, [](const Status&) {});
-      });
+      world_.transfer_leadership(*leader, NodeId{world_.machine(successor).name()});
     watch(seconds(3));
     machine.hold_applier(false);
   }

@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "node/stream/step_codec.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/world/world.h"
 #include "wire/frames.h"
 
@@ -100,6 +101,7 @@ class SlowForwards : public std::enable_shared_from_this<SlowForwards> {
 
   // The request arrives when its receiver leads again, after its sender has taken it for lost.
   void release_in_later_term(Term term, const std::shared_ptr<Message>& message) {
+    note_held(*message);
     if (world_.now() >= until_) return;
     if (world_.leader() == message->to && world_.machine(message->to).node().core().term() > term)
       return release_after(milliseconds(rng_.below(kStepDelayMaxMs)), message);
@@ -108,8 +110,13 @@ class SlowForwards : public std::enable_shared_from_this<SlowForwards> {
     });
   }
 
+  void note_held(const Message& message, Duration length = {}) {
+    world_.trace().causes().note(CauseKind::late_message, {message.from, message.to}, length);
+  }
+
   // Only the earliest release of a message has an effect.
   void release_after(Duration delay, std::shared_ptr<Message> message) {
+    note_held(*message, std::min(delay, until_ - world_.now()));
     world_.queue().at(std::min(world_.now() + delay, until_), [self = shared_from_this(),
                                                                message = std::move(message)] {
       std::string frame = std::exchange(message->frame, {});

@@ -284,6 +284,7 @@ void SimDisk::fail_writes(unsigned count) {
 }
 void SimDisk::set_capacity(std::uint64_t bytes) {
   state_->capacity = bytes;
+  state_->tell_space();
 }
 void SimDisk::garble_overwrites(bool garbles) {
   state_->garbling.is_on = garbles;
@@ -298,6 +299,10 @@ void SimDisk::set_full(bool full, RefusalSet also) {
   if (full) ++state_->times_filled;
   state_->full = full;
   state_->full_for = also;
+  state_->tell_space();
+}
+void SimDisk::watch_space(std::function<void(bool is_limited)> watcher) {
+  state_->space_watcher = std::move(watcher);
 }
 void SimDisk::fail_folder(std::optional<Refusal> call) {
   state_->failing_call = call;

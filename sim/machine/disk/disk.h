@@ -120,6 +120,8 @@ class SimDisk final : public env::Disk {
   // While true, operations that grow a file fail with Errc::no_space, and `also` those; a
   // sync of the folder with Errc::io, as any sync that fails.
   void set_full(bool full, RefusalSet also = {});
+  // `watcher` learns from each call of set_full() and set_capacity() whether space is now limited.
+  void watch_space(std::function<void(bool is_limited)> watcher);
   // How often set_full() has filled the disk.
   [[nodiscard]] std::uint64_t times_filled() const;
   // The next such call (rename, sync_dir or list) fails with Errc::io and changes nothing; nullopt:

@@ -20,6 +20,9 @@ struct SimDisk::State {
             std::string_view bytes = {}) const {
     if (observer) observer(op, file, offset, bytes);
   }
+  void tell_space() const {
+    if (space_watcher) space_watcher(full || capacity < kUnbounded);
+  }
   void begin_slowly() const {
     if (before_each) before_each();
   }
@@ -61,6 +64,7 @@ struct SimDisk::State {
   Rng rng;
   Observer observer;
   std::function<void()> before_each;
+  std::function<void(bool is_limited)> space_watcher;
   Folder folder;          // what the process sees
   Folder durable_folder;  // what a power loss leaves if it takes all of folder_pending
   std::deque<FolderOperation> folder_pending;

@@ -5,8 +5,15 @@
 
 namespace lockstep::sim {
 
-// True. As in `if (excluded("rot of two machines") && rotten_ != machine) return;`
-constexpr bool excluded(const char* /*name*/) {
+// Only excluded() calls this. See exclusion_counts.h.
+void count_exclusion(const char* name);
+
+// True. As in `if (rotten_ != machine && excluded("rot of two machines")) return;`. Each call at
+// run time counts as a use, so it comes last in its condition. `name` must be one string literal.
+constexpr bool excluded(const char* name) {
+  if !consteval {
+    count_exclusion(name);
+  }
   return true;
 }
 

@@ -3,6 +3,7 @@
 
 #include <utility>
 
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/disk/admission.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/life/operator_changes.h"
@@ -58,6 +59,7 @@ void World::change_member(std::size_t number, Membership wanted, std::optional<s
                           .address = target.raft_address(),
                           .voter = wanted == Membership::voter};
   }
+  trace_.causes().note(CauseKind::membership_change);
   trace_.add("change member", number, static_cast<std::uint64_t>(wanted));
   const char* const role = wanted == Membership::voter ? "voter" : "learner";
   trace_.emit(EventKind::admin, "change_member", *led_by,
@@ -85,6 +87,7 @@ void World::remove_member(std::size_t number, std::optional<std::size_t> asked) 
   if (is_recovering(number) && excluded("membership changes of a recovering node")) return;
   lives_[number].told_to_join = true;
   const NodeId id{machines_[number]->name()};
+  trace_.causes().note(CauseKind::membership_change);
   trace_.add("remove member", number);
   trace_.emit(EventKind::admin, "remove_member", *led_by, {{"member", id.value}});
   const LogIndex began{raft_oracle_->committed().size()};
@@ -99,6 +102,13 @@ void World::remove_member(std::size_t number, std::optional<std::size_t> asked) 
       queue_.after(Duration::zero(),
                    [this, id, began] { raft_oracle_->removed(now(), id, began); });
     });
+  });
+}
+
+void World::transfer_leadership(std::size_t number, std::optional<NodeId> successor) {
+  machines_[number]->as_step([this, successor = std::move(successor)](node::Node& node) {
+    trace_.causes().note(CauseKind::leadership_transfer);
+    node.transfer_leadership(successor, [](const Status&) {});
   });
 }
 

@@ -9,6 +9,7 @@
 
 #include "base/duration.h"
 #include "sim/features/transactions/oracles/transcript.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
 
 namespace lockstep::sim::hrana {
@@ -43,7 +44,8 @@ bool begins_later_transaction(const Call& call) {
 
 bool Transcript::is_expected_request_error(const std::string& code) const {
   const bool has_key = !call_.key.empty();
-  if (is_transient_error(code)) return true;
+  // The ledger of causes judges these, the aborts and the full disks below.
+  if (is_transient_error(code)) return excluded("transient errors of Hrana requests");
   if (code == "INVALID_REQUEST") return call_.flaw == Flaw::invalid_body;
   if (code == "REQUEST_TOO_LARGE")
     return call_.flaw == Flaw::invalid_body || call_.excess != Excess::none;
@@ -60,7 +62,8 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
   // With a key, an abort of any statement fails the whole request. An abort needs no cause, because
   // the workload itself cancels writes and disconnects at random.
   if (code == "TRANSACTION_ABORTED")
-    return has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton;
+    return (has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton) &&
+           excluded("aborts of Hrana requests");
   return has_key && can_fail_keyed_request(code);
 }
 
@@ -68,7 +71,8 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
 // entry is complete. An error in between therefore replaces all its results.
 bool Transcript::can_fail_keyed_request(const std::string& code) const {
   // The key itself needs room.
-  if (code == "SQLITE_FULL") return now_.was_disk_full;
+  if (code == "SQLITE_FULL")
+    return now_.was_disk_full && excluded("writes that fail on a full disk");
   // The entry cannot hold a transaction that is still open.
   if (code == "SQLITE_ERROR") return begins_later_transaction(call_);
   const Moment& began = is_open() ? transactions_.back().began : sent_;
@@ -124,7 +128,9 @@ void Transcript::check_cause(const Statement& statement, const Outcome& error) {
     return refute("the server had nothing to roll back for it");
   // The time limit counts from when the BEGIN takes the writer, so a slow worker can use it up.
   if (is_autocommit() && statement.role == Role::begin_immediate &&
-      error.code == "TRANSACTION_TIMEOUT" && elapsed(sent_, now_) >= options_.limits.total_timeout)
+      error.code == "TRANSACTION_TIMEOUT" &&
+      elapsed(sent_, now_) >= options_.limits.total_timeout &&
+      excluded("a BEGIN that uses up the time limit"))
     return;
   if (is_autocommit() && error.code != "TRANSACTION_ABORTED" && call_.key.empty())
     return refute("no transaction was open");
@@ -147,7 +153,8 @@ void Transcript::check_cause(const Statement& statement, const Outcome& error) {
 // abort. If the BEGIN got that error, the write would commit outside its transaction. Only the
 // start of a request is judged, because the server may stop looking ahead later.
 void Transcript::check_failed_begin(const Reply& reply) {
-  if (!is_autocommit() || options_.memory_is_scarce) return;
+  if (!is_autocommit()) return;
+  if (options_.memory_is_scarce && excluded("failed BEGINs in runs with memory pressure")) return;
   std::vector<std::pair<const Step*, const Outcome*>> steps;
   for (std::size_t i = 0; i < call_.operations.size() && steps.size() < 2; ++i) {
     const Operation& operation = call_.operations[i];
@@ -201,9 +208,11 @@ void Transcript::check_timeout(const Statement& statement, const Outcome& error)
 void Transcript::check_resource_error(const Statement& statement, const Outcome& error) {
   violations_.judged(kErrorCauseRule);
   const std::string& code = error.code;
-  if (is_transient_error(code)) return;
-  if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short) return;
-  if (code != "SQLITE_FULL" || !now_.was_disk_full)
+  if (is_transient_error(code) && excluded("transient errors of Hrana statements")) return;
+  if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short &&
+      excluded("results beyond a lowered limit"))
+    return;
+  if (code != "SQLITE_FULL" || !now_.was_disk_full || !excluded("writes that fail on a full disk"))
     report(kErrorCauseRule, fmt::format("{} failed with {}, but no such fault has occurred",
                                         statement.text(), error.text()));
 }
@@ -214,9 +223,11 @@ void Transcript::check_suspension(const Statement& statement) {
   if (!proposals_at_write_ || statement.role == Role::rollback) return;
   violations_.judged(kSuspensionRule);
   if (*proposals_at_write_ >= sent_.proposals ||
-      (may_yield_to_writes() && !current().is_exclusive()) ||
-      may_change_leader(current().began, now_) ||
-      longest_pause_ >= std::min(options_.owner_silence, options_.limits.idle_timeout))
+      (may_yield_to_writes() && !current().is_exclusive()))
+    return;
+  if ((may_change_leader(current().began, now_) ||
+       longest_pause_ >= std::min(options_.owner_silence, options_.limits.idle_timeout)) &&
+      excluded("suspensions after a failover or a pause"))
     return;
   report(kSuspensionRule,
          fmt::format("another transaction committed between a write and {}, but the transaction is "

@@ -1,0 +1,123 @@
+#include "sim/features/causes/error_table.h"
+
+#include <algorithm>
+#include <array>
+
+#include "sim/features/causes/error_counts.h"
+
+namespace lockstep::sim {
+namespace {
+
+using Role = ErrorRow::Role;
+using Reach = ErrorRow::Reach;
+
+// Each of these can keep a node from answering, or can cost the cluster its leader.
+constexpr CauseSet kOutages = {CauseKind::lost_message,
+                               CauseKind::late_message,
+                               CauseKind::node_down,
+                               CauseKind::pause,
+                               CauseKind::stalled_worker,
+                               CauseKind::slow_job,
+                               CauseKind::clock_skew,
+                               CauseKind::full_disk,
+                               CauseKind::damaged_disk,
+                               CauseKind::short_log,
+                               CauseKind::catch_up,
+                               CauseKind::membership_change,
+                               CauseKind::leadership_transfer,
+                               CauseKind::forced_recovery,
+                               CauseKind::load};
+// Each of these can make a request wait until a timeout ends it.
+constexpr CauseSet kDelays = kOutages | CauseSet{CauseKind::slow_statement,
+                                                 CauseKind::short_timeout, CauseKind::client_gone};
+// With these, a client or a limit ends a stream in a healthy cluster.
+constexpr CauseSet kStreamEnds = {CauseKind::repeated_request, CauseKind::idle_client,
+                                  CauseKind::small_limit};
+
+// An election takes up to two timeouts of 500 ms, and a split vote repeats it.
+constexpr Duration kElections = seconds(3);
+// A node looks at its disk every 2 s at most, and a leader believes a silent voter for 3 s more.
+constexpr Duration kQuotaAge = seconds(5);
+// A refusal is made on a worker, and then travels to the client's node.
+constexpr Duration kRefusalAge = milliseconds(100);
+
+// To let the ledger decide about a kind of error, change its `counts` to `decides`. First it must
+// have made no false objection to that kind in 50,000 seeds.
+constexpr auto kErrorTable = std::to_array<ErrorRow>({
+    {ErrorKind::unavailable, "unavailable", Role::counts, kDelays, Reach::path_or_quorum,
+     kElections},
+    {ErrorKind::unknown_outcome, "unknown outcome", Role::counts,
+     kDelays | CauseSet{CauseKind::repeated_request, CauseKind::small_limit}, Reach::path_or_quorum,
+     kElections},
+    {ErrorKind::lost_stream, "lost stream", Role::counts, kDelays | kStreamEnds,
+     Reach::path_or_quorum, kElections},
+    {ErrorKind::aborted, "aborted transaction", Role::counts,
+     kDelays | kStreamEnds | CauseSet{CauseKind::cancellation}, Reach::path_or_quorum, kElections},
+    {ErrorKind::busy, "busy", Role::counts, kDelays | CauseSet{CauseKind::small_limit},
+     Reach::path_or_quorum, kElections},
+    {ErrorKind::overload, "overload", Role::counts, {CauseKind::small_limit}, Reach::path, {}},
+    {ErrorKind::interrupted, "interrupted", Role::counts,
+     kDelays | CauseSet{CauseKind::cancellation, CauseKind::small_limit}, Reach::path_or_quorum,
+     kElections},
+    {ErrorKind::no_memory,
+     "no memory",
+     Role::counts,
+     {CauseKind::memory_pressure},
+     Reach::path,
+     kRefusalAge},
+    {ErrorKind::late_memory_refusal,
+     "late memory refusal",
+     Role::counts,
+     {CauseKind::memory_pressure},
+     Reach::path,
+     kRefusalAge},
+    {ErrorKind::disk_full,
+     "disk full",
+     Role::counts,
+     {CauseKind::full_disk},
+     Reach::anywhere,
+     kQuotaAge},
+    {ErrorKind::slow_steps,
+     "steps time out on a slow link",
+     Role::counts,
+     {CauseKind::slow_round_trip},
+     Reach::anywhere,
+     {}},
+    {ErrorKind::small_quota,
+     "small disk quota",
+     Role::counts,
+     {CauseKind::full_disk},
+     Reach::anywhere,
+     kQuotaAge},
+    {ErrorKind::archive_rewrite,
+     "archive rewritten early",
+     Role::counts,
+     {CauseKind::damaged_archive},
+     Reach::anywhere,
+     {}},
+});
+
+consteval std::array<std::string_view, kErrorKinds> names_by_kind() {
+  std::array<std::string_view, kErrorKinds> names;
+  for (const ErrorRow& row : kErrorTable) names.at(static_cast<std::size_t>(row.kind)) = row.name;
+  return names;
+}
+
+constexpr auto kErrorNames = names_by_kind();
+static_assert(std::ranges::equal(kErrorTable, kErrorNames, {}, &ErrorRow::name));
+
+}  // namespace
+
+std::span<const ErrorRow> error_table() {
+  return kErrorTable;
+}
+
+std::span<const std::string_view> error_names() {
+  return kErrorNames;
+}
+
+bool ledger_decides(ErrorKind kind) {
+  return kErrorTable.at(static_cast<std::size_t>(kind)).role == Role::decides;
+}
+
+}  // namespace lockstep::sim

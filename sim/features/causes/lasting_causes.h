@@ -1,0 +1,40 @@
+// LastingCauses extends the entries of the ledger whose end only the cluster can tell: damage lasts
+// until it is repaired, and a removal until the node is a member again. The state of a node may
+// prolong a cause in this way, but it never begins one. Get the object with World::part().
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+
+namespace lockstep::sim {
+
+class CauseLedger;
+class Machine;
+class World;
+
+class LastingCauses {
+ public:
+  explicit LastingCauses(World& world);
+
+  void after_step(const Machine& machine);
+  // Brings the ledger up to date.
+  void look();
+  [[nodiscard]] bool has_led_since(std::size_t node, TimePoint time) const;
+
+ private:
+  [[nodiscard]] bool has_unusual_members() const;
+  // Whether an outage of the node, or with nullopt of any node, has lasted until `time`.
+  [[nodiscard]] bool was_disturbed(std::optional<std::size_t> node, TimePoint time) const;
+
+  World& world_;
+  CauseLedger& ledger_;
+  std::vector<std::optional<TimePoint>> led_at_;  // By node: its latest step as a leader.
+  TimePoint next_look_;
+  LogIndex committed_;  // At the previous periodic look.
+};
+
+}  // namespace lockstep::sim
