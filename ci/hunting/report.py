@@ -1,7 +1,7 @@
 """The text of ci/hunt status: sums the records of each source, and groups its failures."""
 import json
 import shlex
-from collections import defaultdict
+from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -18,6 +18,9 @@ class Tally:
     # The failing seeds, by invariant and place. A timeout or a memory fault has no place.
     failures: defaultdict[tuple[str, str], set[int]] = field(
         default_factory=lambda: defaultdict(set))
+    # By kind of error: the number of seeds in which the ledger objected, and some of them.
+    objections: Counter[str] = field(default_factory=Counter)
+    objection_seeds: defaultdict[str, set[int]] = field(default_factory=lambda: defaultdict(set))
     unreadable: list[str] = field(default_factory=list)
 
     def failed(self) -> int:
@@ -31,6 +34,12 @@ class Tally:
             places = {place: expand(ranges) for place, ranges in failure.get("places", {}).items()}
             places[""] = expand(failure["seeds"]).difference(*places.values())
             groups += [((failure["invariant"], place), each) for place, each in places.items()]
+        numbers = record.get("counts", {}).get("objection_seeds", {})
+        objections = Counter({error: int(number) for error, number in numbers.items()})
+        examples = {error: expand(ranges) for error, ranges in record.get("objections", {}).items()}
+        self.objections += objections
+        for error, each in examples.items():
+            self.objection_seeds[error] |= each
         self.seeds += seeds
         self.cpu_time_us += cpu_time_us
         for cause, each in groups:
@@ -69,6 +78,15 @@ def cause_lines(source: Source, invariant: str, place: str, seeds: list[int]) ->
     return lines + [f"    replay: {shlex.quote(str(source.simulator))} --seed {seeds[0]}"]
 
 
+def objection_lines(tally: Tally) -> list[str]:
+    lines = []
+    for error, number in sorted(tally.objections.items(), key=lambda each: (-each[1], each[0])):
+        shown = ", ".join(map(str, sorted(tally.objection_seeds[error])[:SEEDS_SHOWN]))
+        lines.append(f"  note: the ledger found no cause for '{error}' in {counted(number, 'seed')}"
+                     + (f", such as {shown}" if shown else ""))
+    return lines
+
+
 def source_lines(source: Source, tally: Tally) -> list[str]:
     line = f"{source.title()}: {counted(tally.seeds, 'seed')}, {tally.failed():,} failed"
     if tally.cpu_time_us > 0:
@@ -77,6 +95,7 @@ def source_lines(source: Source, tally: Tally) -> list[str]:
     lines = [line]
     for cause, seeds in sorted(tally.failures.items(), key=lambda each: (-len(each[1]), each[0])):
         lines += cause_lines(source, *cause, sorted(seeds))
+    lines += objection_lines(tally)
     return lines + [f"  not counted: {path} is not a whole record" for path in tally.unreadable]
 
 
