@@ -95,6 +95,8 @@ TimePoint Core::State::next_deadline() const {
   if (!leading_) return may_campaign() && !elections_held_ ? election_deadline_ : kNever;
   TimePoint next = std::min(
       {leading_->heartbeat_at, leading_->quorum_check_at, next_round_at(), ask_spare_voters_at()});
+  for (const auto& [id, progress] : leading_->progress)
+    next = std::min(next, progress.next_notice_at());
   if (leading_->transfer) next = std::min(next, leading_->transfer->give_up_at);
   return next;
 }
@@ -112,6 +114,7 @@ void Core::State::on_leader_deadline(Effects& out) {
   if (!leading_) return;
   start_round(out);
   if (now_ >= ask_spare_voters_at()) ask_spare_voters();
+  for (auto& [id, progress] : leading_->progress) progress.want_notice_if_due(now_);
   auto& handover = leading_->transfer;
   if (handover && now_ >= handover->give_up_at) handover.reset();
   if (now_ < leading_->heartbeat_at) return;

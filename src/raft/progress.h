@@ -52,11 +52,22 @@ class Progress {
   bool take_notice() { return std::exchange(notice_wanted_, false); }
 
   // An empty append with this commit index has left. It commits only entries that the member has.
-  void noticed(TimePoint now, LogIndex commit) { notice_ = {now, std::min(commit, match_)}; }
+  void noticed(TimePoint now, LogIndex commit) {
+    notice_ = {.at = now, .commit = std::min(commit, match_)};
+  }
   // Whether an empty append has given the member this commit index after `since`. Appends with
   // entries do not count, because they can wait for the disk or behind a large transfer.
   [[nodiscard]] bool was_noticed(TimePoint since, LogIndex commit) const {
     return replicating() && notice_.at > since && notice_.commit >= commit;
+  }
+
+  // A read round has skipped the member, which is owed an empty append `interval` after the last.
+  void skipped(Duration interval) { notice_.next_at = notice_.at + interval; }
+  [[nodiscard]] TimePoint next_notice_at() const { return notice_.next_at; }
+  void want_notice_if_due(TimePoint now) {
+    if (now < notice_.next_at) return;
+    notice_.next_at = kNever;
+    want_notice();
   }
 
   // A member is quick if its answer helped to confirm the last read round. Other voters are spare.
@@ -101,6 +112,7 @@ class Progress {
   struct Notice {
     TimePoint at;
     LogIndex commit;
+    TimePoint next_at = kNever;
   };
   enum class Feed : std::uint8_t { probe, replicate, image };
   void stop_feeding(Feed feed, LogIndex next);

@@ -75,6 +75,7 @@ void Core::State::start_round(Effects& out) {
 
 // Every append carries the round, and heartbeats repeat it if it is lost. A message also gives its
 // receiver the commit index and keeps it fresh, so only a member that needs neither is skipped.
+// It gets a later message instead, so the pause before the next read does not add to its silence.
 void Core::State::ask_members(ReadRound& round) {
   const Reads& reads = leading_->reads;
   const bool may_spare_voters = reads.round_trip <= kSparingRoundTripMax;
@@ -85,9 +86,11 @@ void Core::State::ask_members(ReadRound& round) {
                             LOCKSTEP_BUG(read_round_starves_replica);
     if (is_needed || !is_current) {
       progress.want_notice();
-    } else if (votes && !LOCKSTEP_BUG(spare_voter_never_asked)) {
-      round.ask_spare_voters_at = now_ + 2 * reads.round_trip + kSpareVoterMargin;
+      continue;
     }
+    if (!LOCKSTEP_BUG(read_round_starves_replica)) progress.skipped(kReadNoticeInterval);
+    if (votes && !LOCKSTEP_BUG(spare_voter_never_asked))
+      round.ask_spare_voters_at = now_ + 2 * reads.round_trip + kSpareVoterMargin;
   }
 }
 

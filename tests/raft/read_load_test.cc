@@ -26,6 +26,7 @@ struct Load {
   std::size_t voters = 3;
   Duration round_trip = kLoopback;
   std::size_t readers = 1;  // Each begins its next read as soon as one is granted.
+  Duration spacing{};       // The least time between the beginnings of two reads.
 };
 
 // Node a leads, and r is a read replica.
@@ -42,6 +43,7 @@ class ReadLoad : public testing::Test {
     on_links_.clear();
     frozen_.clear();
     began_.clear();
+    next_read_at_ = {};
     cluster_.emplace(Options{});
     cluster_->on_effects = [this](const Host&, const Effects& effects) {
       for (const ReadGranted& read : effects.reads)
@@ -65,7 +67,7 @@ class ReadLoad : public testing::Test {
     received_.clear();
     silence_max_ = {};
     for (const TimePoint end = cluster_->now() + time; cluster_->now() < end; tick()) {
-      if (began_.size() < load_.readers) read();
+      if (began_.size() < load_.readers && cluster_->now() >= next_read_at_) read();
       if (const auto contact = core(replica_).leader_contact())
         silence_max_ = std::max(silence_max_, cluster_->now() - *contact);
     }
@@ -102,6 +104,7 @@ class ReadLoad : public testing::Test {
  private:
   void read() {
     began_[++last_read_] = cluster_->now();
+    next_read_at_ = cluster_->now() + load_.spacing;
     cluster_->oracle().read_asked(last_read_);
     cluster_->step(leader_,
                    [this](Core& at, Effects& out) { at.read(cluster_->now(), last_read_, out); });
@@ -134,6 +137,7 @@ class ReadLoad : public testing::Test {
   std::multimap<TimePoint, Message> on_links_;  // By the time of arrival.
   std::map<RequestId, TimePoint> began_;
   RequestId last_read_ = 0;
+  TimePoint next_read_at_;
 };
 
 TEST_F(ReadLoad, wakes_a_quorum_for_each_read_and_other_members_every_10_ms) {
@@ -161,6 +165,14 @@ TEST_F(ReadLoad, keeps_a_replica_fresh) {
       run(milliseconds(500));
       EXPECT_EQ(silence_max_ <= milliseconds(11), bug == Bug::none) << silence_max_.count();
     }
+  }
+}
+
+TEST_F(ReadLoad, a_replica_is_never_silent_for_longer_than_10_ms_or_the_pause_between_two_reads) {
+  for (const int pause_ms : {3, 8, 9, 12, 15, 18, 21, 23}) {
+    start({.spacing = milliseconds(pause_ms)});
+    run(seconds(1));
+    EXPECT_LE(silence_max_, milliseconds(std::max(pause_ms, 10))) << pause_ms;
   }
 }
 
