@@ -7,12 +7,12 @@
 
 #include "base/codec.h"
 #include "sim/faults/fault_tally.h"
-#include "sim/features/causes/error_counts.h"
 #include "sim/machine/disk/disk.h"
 #include "sim/machine/signs.h"
 #include "sim/machine/util/exclusion_counts.h"
 #include "sim/oracles/violation.h"
 #include "sim/run/workloads.h"
+#include "sim/world/instruments/error_counts.h"
 #include "sim/world/instruments/run_instruments.h"
 
 namespace lockstep::sim {

@@ -13,13 +13,13 @@
 #include "sim/clients/final/finale.h"
 #include "sim/faults/nemesis.h"
 #include "sim/faults/recorder.h"
-#include "sim/features/causes/error_judge.h"
 #include "sim/machine/util/exclusion_counts.h"
 #include "sim/run/calm.h"
 #include "sim/run/plan_settings.h"
 #include "sim/run/recovery.h"
 #include "sim/run/workloads.h"
 #include "sim/world/feature.h"
+#include "sim/world/instruments/error_counts.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -211,7 +211,7 @@ void complete_report(World& world, SeedReport& report) {
   report.coverage.instruments = world.instruments().counts();
   report.coverage.judged = world.violations().judged();
   report.coverage.allowances = exclusion_counts();
-  report.coverage.errors = world.part<ErrorJudge>().counts();
+  report.coverage.errors = world.part<ErrorFindings>().counts;
   report.entries = world.raft_oracle().committed().size();
   for (std::size_t i = 0; i < world.size(); ++i)
     for (std::size_t what = 0; what < kRefusals; ++what)
@@ -219,8 +219,9 @@ void complete_report(World& world, SeedReport& report) {
   report.virtual_time = world.now().time_since_epoch();
   report.violation = world.violations().first();
   if (report.violation && report.violation->rule.empty()) report.violation.reset();  // Given up.
-  if (report.violation && is_about_causes(report.violation->rule))
-    report.causes = world.part<ErrorJudge>().latest_causes(report.violation->when);
+  if (report.violation)
+    report.causes =
+        world.part<ErrorFindings>().causes(report.violation->rule, report.violation->when);
 }
 
 }  // namespace lockstep::sim

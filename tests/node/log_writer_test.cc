@@ -39,7 +39,7 @@ class LogWriterTest : public testing::Test {
                     *opened_.log,
                     *vote_,
                     1U << 20U,
-                    {.persisted = [this](Ticket) { ++persisted_; },
+                    {.persisted = [this](lockstep::Ticket) { ++persisted_; },
                      .space = [](bool) {},
                      .failed = [](const Error& error) { FAIL() << error.text; }}};
 };

@@ -24,7 +24,7 @@ ErrorJudge::ErrorJudge(World& world)
     : world_(world),
       lasting_(world.part<LastingCauses>()),
       rows_(error_table().begin(), error_table().end()),
-      counts_(kErrorKinds) {}
+      counts_(world.part<ErrorFindings>().counts) {}
 
 bool ErrorJudge::judge(const SeenError& error) {
   lasting_.look();

@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "base/time.h"
-#include "sim/features/causes/error_counts.h"
 #include "sim/features/causes/error_table.h"
+#include "sim/world/instruments/error_counts.h"
 
 namespace lockstep::sim {
 
@@ -51,7 +51,7 @@ class ErrorJudge {
   World& world_;
   LastingCauses& lasting_;
   std::vector<ErrorRow> rows_;
-  ErrorCounts counts_;
+  ErrorCounts& counts_;
 };
 
 // Whether a violation of this invariant says that something has happened without a cause.

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "sim/features/causes/error_counts.h"
+#include "sim/world/instruments/error_counts.h"
 
 namespace lockstep::sim {
 namespace {

@@ -1,12 +1,15 @@
 // The causes of errors. This feature only watches: it draws nothing and schedules nothing.
 #include <cstddef>
+#include <string_view>
 #include <variant>
 
+#include "sim/features/causes/error_judge.h"
 #include "sim/features/causes/lasting_causes.h"
 #include "sim/features/causes/request_watch.h"
 #include "sim/features/causes/setting_causes.h"
 #include "sim/features/features.h"
 #include "sim/machine/cause_ledger.h"
+#include "sim/world/instruments/error_counts.h"
 #include "sim/world/world.h"
 #include "wire/frames.h"
 
@@ -27,6 +30,9 @@ void watch_short_log(World& world) {
 }
 
 void watch_causes(World& world) {
+  world.part<ErrorFindings>().causes = [&world](std::string_view invariant, TimePoint when) {
+    return is_about_causes(invariant) ? world.part<ErrorJudge>().latest_causes(when) : "";
+  };
   if (!world.swarm().keeps_history) return;
   set_delay_thresholds(world.swarm(), world.trace().causes());
   world.on_step.listen([&lasting = world.part<LastingCauses>()](const Machine& machine) {

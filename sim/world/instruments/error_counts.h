@@ -2,11 +2,17 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/time.h"
+
 namespace lockstep::sim {
+
+class World;
 
 struct ErrorCount {
   std::uint64_t judged = 0;
@@ -16,7 +22,16 @@ struct ErrorCount {
 // In the order of error_names().
 using ErrorCounts = std::vector<ErrorCount>;
 
-// The names in the table of error_table.cc.
+// The names in the table of sim/features/causes/error_table.cc.
 [[nodiscard]] std::span<const std::string_view> error_names();
+
+// What a run's report takes from the feature that judges errors. Get it with World::part().
+struct ErrorFindings {
+  explicit ErrorFindings(const World& /*world*/) {}
+
+  ErrorCounts counts = ErrorCounts(error_names().size());
+  // Returns the causes to show beside a violation of this invariant, if any.
+  std::function<std::string(std::string_view invariant, TimePoint when)> causes;
+};
 
 }  // namespace lockstep::sim
