@@ -78,7 +78,7 @@ ReplyReader::Role ReplyReader::begin_value(Json::Kind kind) {
       return Role::result;
     case Role::step_errors:
       if (kind == Json::Kind::null || first_error_) return Role::skipped;
-      first_error_.emplace();
+      first_error_ = ErrorFields{};
       return Role::error;
     case Role::columns:
       return Role::column;
@@ -120,7 +120,7 @@ void ReplyReader::key(std::string_view name) {
     case Role::outcome:
       if (name == "response"sv) member_ = Role::response;
       if (name == "error"sv && !first_error_) {
-        first_error_.emplace();
+        first_error_ = ErrorFields{};
         member_ = Role::error;
       }
       return;
