@@ -92,7 +92,12 @@ enum class Sign : std::uint8_t {
   hrana_commits,
   program_commits,
   generated_commits,
-  // What the claim drill has reached. The last five are the exceptions of the promise.
+  // What the programs of the real client have reached. The first counts once in a run.
+  claimed_program,
+  claimed_savepoint,
+  commit_after_failed_commit,
+  lost_object_refusal,
+  // What the claim drill has reached. The last six are the exceptions of the promise.
   claim_accepted,
   claim_copy_accepted,
   second_commit,
@@ -102,6 +107,7 @@ enum class Sign : std::uint8_t {
   lost_unrepeatable,
   lost_with_response,
   lost_empty_commit,
+  lost_to_clock,
   count_
 };
 inline constexpr std::size_t kSigns = static_cast<std::size_t>(Sign::count_);
@@ -190,6 +196,10 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "Hrana clients made 50 commits",
     "racing programs made 50 commits",
     "generated programs made 50 commits",
+    "generated program committed after a claim",
+    "generated savepoint passed through a claim",
+    "COMMIT succeeded after a failed one",
+    "statement refused for a lost TEMP object",
     "claim accepted",
     "late copy of a claim accepted",
     "commit in doubt sent after a claim",
@@ -199,6 +209,7 @@ inline constexpr std::array<const char*, kSigns> kSignNames = {
     "unrepeatable transaction lost",
     "transaction lost with a response",
     "transaction lost with its empty commit",
+    "transaction lost to the next leader's clock",
 };
 
 }  // namespace lockstep::sim
