@@ -17,6 +17,11 @@ void LeaderClocks::read(TimePoint now, Term term, WallTime wall) {
   readings_.push_back(newest);
 }
 
+bool LeaderClocks::has_led_since(Term term, TimePoint time) const {
+  const auto found = newest_.find(term);
+  return found != newest_.end() && found->second.at + kResolution >= time;
+}
+
 std::string LeaderClocks::objection(WallTime stamp, TimePoint from, TimePoint to) const {
   const auto first = std::ranges::upper_bound(readings_, from - kResolution, {}, &Reading::at);
   const auto end = std::ranges::upper_bound(readings_, to, {}, &Reading::at);

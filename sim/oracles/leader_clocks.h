@@ -19,6 +19,8 @@ class LeaderClocks {
   // After its clock was set back, a leader may keep the latest time of its term. Returns what is
   // wrong with `stamp`, or "".
   [[nodiscard]] std::string objection(WallTime stamp, TimePoint from, TimePoint to) const;
+  // Whether the leader of `term` may have taken a step at `time` or later.
+  [[nodiscard]] bool has_led_since(Term term, TimePoint time) const;
 
  private:
   struct Reading {

@@ -56,11 +56,14 @@ class WriteOracle {
   void proposed_by_stream(raft::Position at, std::vector<StreamStatement> statements);
   // The requests that an entry commits, in the order of execution.
   [[nodiscard]] std::span<const ExecutedWrite> writes(LogIndex index, Term term) const;
+  // The same for all entries that were ever proposed, including those that were lost.
+  [[nodiscard]] const auto& all_writes() const { return batches_; }
   // The entries that name a table of the Hrana workload, oldest first. writes() leaves them out.
   [[nodiscard]] const std::vector<StreamProposal>& stream_proposals() const { return proposals_; }
   // See LeaderClocks. `what` names the write in the report.
   void read_clock(TimePoint now, Term term, WallTime wall) { clocks_.read(now, term, wall); }
   void judge_time(std::string_view what, WallTime stamp, TimePoint from, TimePoint to) const;
+  [[nodiscard]] const LeaderClocks& leader_clocks() const { return clocks_; }
 
  private:
   Violations& violations_;
