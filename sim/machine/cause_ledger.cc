@@ -15,12 +15,15 @@ constexpr auto kCauseNames = std::to_array<std::string_view>({"lost message",
                                                               "slow statement",
                                                               "clock skew",
                                                               "full disk",
+                                                              "old free space",
                                                               "damaged disk",
                                                               "memory pressure",
+                                                              "full password queue",
                                                               "short log",
                                                               "catch-up",
                                                               "membership change",
                                                               "leadership transfer",
+                                                              "election",
                                                               "forced recovery",
                                                               "load",
                                                               "cancellation",
@@ -29,7 +32,8 @@ constexpr auto kCauseNames = std::to_array<std::string_view>({"lost message",
                                                               "client gone",
                                                               "idle client",
                                                               "small limit",
-                                                              "short timeout"});
+                                                              "short timeout",
+                                                              "busy writer"});
 static_assert(kCauseNames.size() == kCauseKinds);
 
 auto find_cause_entry(auto& entries, CauseKind cause, CausePlace place) {

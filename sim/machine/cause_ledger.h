@@ -30,13 +30,16 @@ enum class CauseKind : std::uint8_t {
   slow_statement,  // The same for the worker that executes writes.
   clock_skew,
   full_disk,
-  damaged_disk,  // Until the damage is gone.
+  old_free_space,  // A delay has kept a node from learning that a disk has room again.
+  damaged_disk,    // Until the damage is gone.
   memory_pressure,
+  full_password_queue,
   short_log,  // The seed keeps so little log that the node has needed a snapshot.
   catch_up,   // Another cause has left the node behind, and it has not caught up since.
   // These are done to the cluster.
   membership_change,  // Until all nodes have their usual roles again.
   leadership_transfer,
+  election,  // Another cause has left the newest term without a leader.
   forced_recovery,
   load,
   cancellation,
@@ -47,6 +50,7 @@ enum class CauseKind : std::uint8_t {
   idle_client,
   small_limit,
   short_timeout,
+  busy_writer,  // Other requests or transactions were ahead of it.
   count_
 };
 inline constexpr std::size_t kCauseKinds = static_cast<std::size_t>(CauseKind::count_);

@@ -341,6 +341,11 @@ std::optional<std::string> SimDisk::contents(std::string_view name) const {
   return bytes;
 }
 
+std::uint64_t SimDisk::size_of(std::string_view name) const {
+  const auto found = state_->folder.find(name);
+  return found == state_->folder.end() ? 0 : found->second->size();
+}
+
 void SimDisk::copy_from(const SimDisk& other, std::string_view prefix) {
   // One file may stand in all three places, under different names.
   std::vector<std::pair<FilePtr, FilePtr>> copies;

@@ -154,6 +154,8 @@ class SimDisk final : public env::Disk {
   [[nodiscard]] std::vector<std::string> names() const;
   // Current contents as a process would read them; nullopt if absent. For oracles and tests.
   [[nodiscard]] std::optional<std::string> contents(std::string_view name) const;
+  // The length of contents(), or 0 if the file is absent.
+  [[nodiscard]] std::uint64_t size_of(std::string_view name) const;
   // Replaces the durable and current contents (creates the file). For tests.
   void put(std::string_view name, std::string bytes);
   // Somebody flipped, spoilt or put something since the disk was new: what a process finds need not
