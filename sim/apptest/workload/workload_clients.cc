@@ -8,6 +8,7 @@
 #include "sim/check/history/printable.h"
 #include "sim/clients/final/finale.h"
 #include "sim/faults/recorder.h"
+#include "sim/features/causes/error_judge.h"
 #include "sim/machine/util/turn_watch.h"
 #include "sim/world/world.h"
 
@@ -51,6 +52,8 @@ WorkloadClients::WorkloadClients(const WorkloadFile& file, World& world, PlanRec
       recorder_(recorder),
       log_(committed_entries(world.raft_oracle(), world.wire_oracle())),
       checker_(file.invariants) {
+  // The user's SQL can cause errors that the ledger has no cause for, or quote their messages.
+  world.part<ErrorJudge>().only_count();
   for (const UserTransaction& each : file.transactions) unsuccessful_[each.line] = "";
   world.on_step.listen([this](const Machine& /*machine*/) { check_commits(); });
 }

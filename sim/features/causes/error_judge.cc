@@ -24,7 +24,14 @@ ErrorJudge::ErrorJudge(World& world)
     : world_(world),
       lasting_(world.part<LastingCauses>()),
       rows_(error_table().begin(), error_table().end()),
-      counts_(world.part<ErrorFindings>().counts) {}
+      counts_(world.part<ErrorFindings>().counts) {
+  // A scripted test causes errors in ways that the ledger does not see.
+  if (!world.swarm().asks_for_grounds) only_count();
+}
+
+void ErrorJudge::only_count() {
+  for (ErrorRow& each : rows_) each.role = ErrorRow::Role::counts;
+}
 
 bool ErrorJudge::judge(const SeenError& error) {
   lasting_.look();

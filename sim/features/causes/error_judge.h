@@ -35,6 +35,8 @@ class ErrorJudge {
 
   // Returns whether the error has a cause.
   bool judge(const SeenError& error);
+  // Keeps every objection from failing this run, whatever the table says.
+  void only_count();
 
   [[nodiscard]] const ErrorCounts& counts() const { return counts_; }
   // The ledger's entries that began by `time`, the latest first.
