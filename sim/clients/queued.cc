@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/machine/cause_ledger.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -103,7 +104,10 @@ void start_queue_cancellations(World& world, TimePoint until) {
     world.queue().after(
         Duration(), [&world, number = machine.number(), id = batch->id, start = machine.starts()] {
           if (world.machine(number).starts() == start)
-            world.machine(number).as_step([id](node::Node& node) { node.cancel_write(id); });
+            world.machine(number).as_step([&world, id](node::Node& node) {
+              world.trace().causes().note(CauseKind::cancellation);
+              node.cancel_write(id);
+            });
         });
   });
 }

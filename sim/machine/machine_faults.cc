@@ -88,6 +88,8 @@ void Machine::jump_clock(Duration by) {
 
 void Machine::jump_wall(std::int64_t by_ms) {
   trace_.emit(EventKind::fault, "wall_clock_jump", options_.number, {{"by_ms", by_ms}});
+  // A leader whose clock is set back steps down.
+  if (by_ms < 0) trace_.causes().note(CauseKind::clock_skew, {options_.number});
   clock_.jump_wall(by_ms);
   if (alive()) trace_.count(Sign::bent_clock);
 }

@@ -12,6 +12,7 @@
 #include "api/request/access.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/draws.h"
 
 namespace lockstep::sim {
@@ -64,7 +65,10 @@ class SimUsers::NodeUsers final : public api::Access, public api::Audit {
     const api::Users::Judgement judgement = users_.judge(rule, login);
     if (judgement != api::Users::Judgement::depends)
       return done(verdict(judgement == api::Users::Judgement::allowed));
-    if (login->user != application_login().user && rng_.chance(1, 20)) return done(Verdict::busy);
+    if (login->user != application_login().user && rng_.chance(1, 20)) {
+      all_.world_.trace().causes().note(CauseKind::full_password_queue, {machine_.number()});
+      return done(Verdict::busy);
+    }
     const bool fits = users_.hash_for(login->user) == simulated_crypt(login->password);
     machine_.post([later = verdict(fits && users_.may(rule, login->user)),
                    done = std::move(done)]() mutable { done(later); });

@@ -11,28 +11,16 @@ namespace {
 using Role = ErrorRow::Role;
 using Reach = ErrorRow::Reach;
 
-// Each of these can keep a node from answering, or can cost the cluster its leader.
-constexpr CauseSet kOutages = {CauseKind::lost_message,
-                               CauseKind::late_message,
-                               CauseKind::node_down,
-                               CauseKind::pause,
-                               CauseKind::stalled_worker,
-                               CauseKind::slow_job,
-                               CauseKind::clock_skew,
-                               CauseKind::full_disk,
-                               CauseKind::damaged_disk,
-                               CauseKind::short_log,
-                               CauseKind::catch_up,
-                               CauseKind::membership_change,
-                               CauseKind::leadership_transfer,
-                               CauseKind::forced_recovery,
-                               CauseKind::load};
 // Each of these can make a request wait until a timeout ends it.
-constexpr CauseSet kDelays = kOutages | CauseSet{CauseKind::slow_statement,
-                                                 CauseKind::short_timeout, CauseKind::client_gone};
-// With these, a client or a limit ends a stream in a healthy cluster.
-constexpr CauseSet kStreamEnds = {CauseKind::repeated_request, CauseKind::idle_client,
-                                  CauseKind::small_limit};
+constexpr CauseSet kDelays =
+    kOutages | CauseSet{CauseKind::slow_statement,      CauseKind::memory_pressure,
+                        CauseKind::full_password_queue, CauseKind::client_gone,
+                        CauseKind::short_timeout,       CauseKind::busy_writer};
+// With these, a client, an operator or a limit ends a statement or a stream in a healthy cluster.
+constexpr CauseSet kInterruptions = {CauseKind::cancellation, CauseKind::small_limit};
+constexpr CauseSet kStreamEnds =
+    kInterruptions | CauseSet{CauseKind::repeated_request, CauseKind::idle_client};
+constexpr CauseSet kFullDisks = {CauseKind::full_disk, CauseKind::old_free_space};
 
 // An election takes up to two timeouts of 500 ms, and a split vote repeats it.
 constexpr Duration kElections = seconds(3);
@@ -46,19 +34,22 @@ constexpr Duration kRefusalAge = milliseconds(100);
 constexpr auto kErrorTable = std::to_array<ErrorRow>({
     {ErrorKind::unavailable, "unavailable", Role::counts, kDelays, Reach::path_or_quorum,
      kElections},
-    {ErrorKind::unknown_outcome, "unknown outcome", Role::counts,
-     kDelays | CauseSet{CauseKind::repeated_request, CauseKind::small_limit}, Reach::path_or_quorum,
-     kElections},
+    {ErrorKind::unknown_outcome, "unknown outcome", Role::counts, kDelays | kStreamEnds,
+     Reach::path_or_quorum, kElections},
     {ErrorKind::lost_stream, "lost stream", Role::counts, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
-    {ErrorKind::aborted, "aborted transaction", Role::counts,
-     kDelays | kStreamEnds | CauseSet{CauseKind::cancellation}, Reach::path_or_quorum, kElections},
-    {ErrorKind::busy, "busy", Role::counts, kDelays | CauseSet{CauseKind::small_limit},
+    {ErrorKind::aborted, "aborted transaction", Role::counts, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
-    {ErrorKind::overload, "overload", Role::counts, {CauseKind::small_limit}, Reach::path, {}},
-    {ErrorKind::interrupted, "interrupted", Role::counts,
-     kDelays | CauseSet{CauseKind::cancellation, CauseKind::small_limit}, Reach::path_or_quorum,
+    {ErrorKind::busy, "busy", Role::counts, kDelays | kStreamEnds, Reach::path_or_quorum,
      kElections},
+    {ErrorKind::overload,
+     "overload",
+     Role::counts,
+     {CauseKind::small_limit, CauseKind::full_password_queue},
+     Reach::path,
+     {}},
+    {ErrorKind::interrupted, "interrupted", Role::counts, kDelays | kInterruptions,
+     Reach::path_or_quorum, kElections},
     {ErrorKind::no_memory,
      "no memory",
      Role::counts,
@@ -71,23 +62,14 @@ constexpr auto kErrorTable = std::to_array<ErrorRow>({
      {CauseKind::memory_pressure},
      Reach::path,
      kRefusalAge},
-    {ErrorKind::disk_full,
-     "disk full",
-     Role::counts,
-     {CauseKind::full_disk},
-     Reach::anywhere,
-     kQuotaAge},
+    {ErrorKind::disk_full, "disk full", Role::counts, kFullDisks, Reach::anywhere, kQuotaAge},
     {ErrorKind::slow_steps,
      "steps time out on a slow link",
      Role::counts,
      {CauseKind::slow_round_trip},
      Reach::anywhere,
      {}},
-    {ErrorKind::small_quota,
-     "small disk quota",
-     Role::counts,
-     {CauseKind::full_disk},
-     Reach::anywhere,
+    {ErrorKind::small_quota, "small disk quota", Role::counts, kFullDisks, Reach::anywhere,
      kQuotaAge},
     {ErrorKind::archive_rewrite,
      "archive rewritten early",

@@ -55,6 +55,24 @@ class CauseSet {
   std::uint64_t bits_ = 0;
 };
 
+// Each of these can keep a node from answering, or can cost the cluster its leader.
+inline constexpr CauseSet kOutages = {CauseKind::lost_message,
+                                      CauseKind::late_message,
+                                      CauseKind::node_down,
+                                      CauseKind::pause,
+                                      CauseKind::stalled_worker,
+                                      CauseKind::slow_job,
+                                      CauseKind::clock_skew,
+                                      CauseKind::full_disk,
+                                      CauseKind::damaged_disk,
+                                      CauseKind::short_log,
+                                      CauseKind::catch_up,
+                                      CauseKind::membership_change,
+                                      CauseKind::leadership_transfer,
+                                      CauseKind::election,
+                                      CauseKind::forced_recovery,
+                                      CauseKind::load};
+
 struct ErrorRow {
   // What the ledger does about an error for which it finds no cause.
   enum class Role : std::uint8_t {
