@@ -47,7 +47,8 @@ std::vector<const node::ObjectName*> suspects_of(const node::ArchiveHistory& his
     const bool crosses =
         is_late ? log.first <= early_through.next() || previous.time <= time : previous.time > time;
     // The late object before this one may have been deleted by retention, or never been written.
-    const bool follows_gap = i == 0 || log.first > previous.last.next();
+    const bool follows_gap =
+        i == 0 || (log.first > previous.last.next() && !LOCKSTEP_BUG(late_entries_hidden_by_gap));
     if (!is_late) early_through = std::max(early_through, log.last);
     const bool may_step = log.time < previous.time || log.writer != previous.writer;
     const bool is_near =

@@ -1,6 +1,7 @@
 // Which state a restore chooses, and what it does about damage, imprecise times and several
 // histories or clusters.
 #include "restore/archive/archive_restore.h"
+#include "base/bugs.h"
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -195,6 +196,19 @@ TEST_F(ArchiveRestoreTest, a_late_copy_of_early_entries_does_not_hide_a_step_of_
   add_log(14, 20);
   add_base(15);
   EXPECT_EQ(at_ms(17'000), "17 of 3-17");
+}
+
+TEST_F(ArchiveRestoreTest, a_gap_after_a_late_copy_does_not_hide_the_late_entries_behind_it) {
+  add_base(1);
+  add_log(2, 3);
+  add_log(2, 3, {.shift_s = 100});
+  for (std::uint64_t index = 6; index < 14; ++index) add_log(index, index, {.shift_s = 100});
+  add_log(14, 20);
+  add_base(15);
+  EXPECT_EQ(at_ms(17'000), "17 of 5-17");
+  switch_bug_on(bug_named("late_entries_hidden_by_gap"));
+  EXPECT_EQ(at_ms(17'000), "17 of 10-17");
+  switch_bug_on(Bug::none);
 }
 
 TEST_F(ArchiveRestoreTest, late_entries_do_not_hide_upper_bounds_from_a_clock_that_was_set_back) {
