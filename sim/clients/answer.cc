@@ -69,7 +69,10 @@ void read_body(std::string_view body, Answer& answer) {
                                  ? read_statement(each.get_object())
                                  : StatementAnswer{.error = "not an object", .rows = {}});
   }
-  const bool gave_way = std::ranges::any_of(answer.results, is_load_error, &StatementAnswer::error);
+  // The ledger of causes judges these errors.
+  const bool gave_way =
+      std::ranges::any_of(answer.results, is_load_error, &StatementAnswer::error) &&
+      excluded("reads that give way to other work");
   answer.outcome = gave_way ? check::Outcome::fail : check::Outcome::ok;
 }
 
@@ -159,7 +162,8 @@ void take_lack_of_room_for_failure(Answer& answer) {
 }
 
 void take_db_timeout_for_failure(Answer& answer) {
-  if (says(answer, "execute timeout")) answer.outcome = check::Outcome::fail;
+  if (says(answer, "execute timeout") && excluded("writes that hit a resource limit"))
+    answer.outcome = check::Outcome::fail;
 }
 
 std::string answering_node(const Exchange& exchange, const std::string& asked) {

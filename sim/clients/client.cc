@@ -204,6 +204,7 @@ void Client::send(Call call) {
          .strict = call.task.strict,
          .may_be_long = world_.swarm().node.database.whole_bytes < kLongAnswer});
   call.began = {world_.now(), LogIndex{world_.raft_oracle().committed().size()}};
+  if (!setup_by_) setup_by_ = call.began.committed;
   call.starts = world_.starts();
   call.applied = call.began.committed;
   for (std::size_t i = 0; i < world_.size(); ++i)
@@ -233,7 +234,8 @@ std::optional<Operation::Retry> Client::next_retry(const Call& call) {
 
 void Client::answered(Call call, const Exchange& exchange) {
   Answer answer = read_answer(exchange);
-  if (has_filled_a_disk(world_)) take_lack_of_room_for_failure(answer);
+  if (may_have_met_full_disk(world_, TimePoint(Duration(call.called))))
+    take_lack_of_room_for_failure(answer);
   if (call.task.db_timeout > Duration::zero()) take_db_timeout_for_failure(answer);
   // What is refused now may have been carried out when it was sent before.
   if (call.may_have_happened && answer.outcome == check::Outcome::fail)
@@ -356,14 +358,17 @@ void Client::take_down(const Call& call, const Exchange& exchange, const Answer&
   const Task& task = call.task;
   Trace& trace = world_.trace();
   trace.add("outcome", number_, static_cast<std::uint64_t>(answer.outcome));
-  const Observed seen{.task = task,
-                      .exchange = exchange,
-                      .answer = answer,
-                      .client = process_,
-                      .called = call.called,
-                      .returned = world_.now().time_since_epoch().count(),
-                      .node = answering_node(exchange, world_.machine(task.machine).name()),
-                      .keys = world_.swarm().keys};
+  const Observed seen{
+      .task = task,
+      .exchange = exchange,
+      .answer = answer,
+      .client = process_,
+      .called = call.called,
+      .returned = world_.now().time_since_epoch().count(),
+      .node = answering_node(exchange, world_.machine(task.machine).name()),
+      .keys = world_.swarm().keys,
+      // A node that starts goes back to its last durable point.
+      .may_precede_setup = call.applied < setup_by_ || call.starts != world_.starts()};
   if (trace.enabled()) trace_completion(trace, seen);
   world_.violations().judged("unexpected response");
   if (exchange.fate == Fate::answered && exchange.response.status == 422)

@@ -124,9 +124,10 @@ class Client {
   std::optional<InFlight> in_flight_;
   std::shared_ptr<InteractiveTransaction> interactive_;  // While one is in progress.
   std::int64_t interactive_called_ = 0;
-  const bool in_step_;              // with all other clients
-  std::size_t home_;                // a node it likes, so that sessions meet one node often
-  std::uint64_t newest_index_ = 0;  // of its writes that were answered
+  std::optional<LogIndex> setup_by_;  // The commit index at its first request, after the set-up.
+  const bool in_step_;                // with all other clients
+  std::size_t home_;                  // a node it likes, so that sessions meet one node often
+  std::uint64_t newest_index_ = 0;    // of its writes that were answered
   std::map<std::int64_t, std::int64_t> last_seen_;  // per key: what to expect in a cas
 };
 

@@ -1,18 +1,24 @@
-// Tells the clients whether the error "database or disk is full" has a cause.
+// Tells the oracles whether the error "database or disk is full" has a cause.
+//
+// The error outlasts a full disk. A node measures its free space periodically, the leader takes the
+// quota from the voters' last reports, and a transaction keeps the quota with which it took the
+// writer. A response that is stored under an idempotency key lasts as long as the key.
 #pragma once
 
-#include <cstddef>
+#include <optional>
 
+#include "base/time.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
 
-// Whether a fault has filled any disk so far. The error can outlast the fault without a bound: a
-// leader goes by the free space that each voter reported last, and a key stores its response.
-[[nodiscard]] inline bool has_filled_a_disk(const World& world) {
-  for (std::size_t i = 0; i < world.size(); ++i)
-    if (world.machine(i).disk().times_filled() > 0) return true;
-  return false;
+// The last moment, up to now, at which a node may have acted on the free space of a disk that the
+// simulator had filled. Returns nullopt if it has filled none.
+[[nodiscard]] std::optional<TimePoint> last_effect_of_full_disk(World& world);
+
+// `since` is when the request's transaction began, or when its key was first sent.
+[[nodiscard]] inline bool may_have_met_full_disk(World& world, TimePoint since) {
+  return last_effect_of_full_disk(world) >= since;
 }
 
 }  // namespace lockstep::sim

@@ -135,7 +135,7 @@ std::optional<std::string> add_transaction(const Observed& seen, Record& record)
   if (answer.outcome == check::Outcome::ok) {
     // A replica that has not applied the set-up yet.
     const bool early = plan.only_reads() && seen.task.level <= check::Level::weak &&
-                       !answer.results.empty() &&
+                       seen.may_precede_setup && !answer.results.empty() &&
                        answer.results.front().error.starts_with("no such table");
     if (early && excluded("reads before the tables exist")) return std::nullopt;
     if (auto wrong = read_results(plan, answer, record.lists, t)) return wrong;

@@ -94,7 +94,8 @@ std::optional<std::string> add_read(const Observed& seen, check::Operation opera
   if (seen.task.act == Act::read_bank) {
     std::int64_t sum = 0;
     for (const auto& row : statement.rows) sum += to_integer(row.back()).value_or(0);
-    const bool empty = statement.rows.empty() && seen.task.level <= check::Level::weak;
+    const bool empty =
+        statement.rows.empty() && seen.task.level <= check::Level::weak && seen.may_precede_setup;
     if (sum == kAccounts * kBalance) return std::nullopt;
     if (empty && excluded("reads before the tables exist")) return std::nullopt;
     return fmt::format("the accounts sum to {} in a read at level {}; expected {}", sum,
@@ -159,7 +160,7 @@ std::optional<std::string> add_any(const Observed& seen, Record& record) {
     return std::nullopt;
   }
   const unsigned status = seen.exchange.response.status;
-  if (status == 503) {
+  if (status == 503 && excluded("generated requests that get 503")) {
     ++count.failed;
     return std::nullopt;
   }
@@ -279,7 +280,7 @@ std::optional<std::string> add_to_record(const Observed& seen, Record& record) {
   const bool has_error = outcome == check::Outcome::ok && !answer.results.front().error.empty();
   if (has_error) {
     const bool early = is_read(task.act) && task.level <= check::Level::weak &&
-                       is_before_setup(answer.results.front());
+                       is_before_setup(answer.results.front()) && seen.may_precede_setup;
     if (!early || !excluded("reads before the tables exist"))
       return "expected success, got the error: " + answer.results.front().error;
   }

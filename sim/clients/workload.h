@@ -120,6 +120,7 @@ struct Observed {
   std::int64_t returned = 0;
   std::string node;  // whose state answered a read at level none
   std::size_t keys = 0;
+  bool may_precede_setup = true;  // Some node may not have applied the set-up during the request.
 };
 std::optional<std::string> add_to_record(const Observed& seen, Record& record);
 

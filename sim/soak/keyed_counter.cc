@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "sim/clients/answer.h"
+#include "sim/clients/final/healed_requests.h"
 
 namespace lockstep::sim {
 namespace {
@@ -88,10 +89,7 @@ void KeyedCounter::answered(std::size_t key, const Exchange& exchange) {
   if (first.empty()) {
     first = body;
     const bool has_value = answer.results.size() == 1 && answer.results[0].rows.size() == 1;
-    const bool had_no_room = world_.swarm().draws(Fault::full_disk) &&
-                             body.contains("disk is full") &&
-                             excluded("writes that fail on a full disk");
-    if (!has_value && !had_no_room)
+    if (!has_value && !is_refused_by_quota(world_, exchange.response, keys_[key].sent))
       violations.report(world_.now(), "unexpected response",
                         "an increment returned no counter value: " + body);
     if (has_value && !values_.insert(answer.results[0].rows[0].at(0)).second)

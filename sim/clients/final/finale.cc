@@ -43,7 +43,8 @@ bool insist(World& world, Record& record, Task task) {
                       .response = response ? std::move(*response) : api::Response{},
                       .start = world.machine(task.machine).starts()};
     Answer answer = read_answer(exchange);
-    if (has_filled_a_disk(world)) take_lack_of_room_for_failure(answer);
+    if (may_have_met_full_disk(world, TimePoint(Duration(called))))
+      take_lack_of_room_for_failure(answer);
     const Observed seen{.task = task,
                         .exchange = exchange,
                         .answer = answer,

@@ -10,8 +10,9 @@
 
 namespace lockstep::sim {
 
-bool is_refused_by_quota(const World& world, const api::Response& response) {
-  return has_filled_a_disk(world) && response.body.contains("disk is full");
+bool is_refused_by_quota(World& world, const api::Response& response, TimePoint since) {
+  return response.body.contains("disk is full") && may_have_met_full_disk(world, since) &&
+         excluded("writes that fail on a full disk");
 }
 
 std::optional<api::Response> insist_at_leader(World& world, const api::Request& request) {
@@ -21,7 +22,8 @@ std::optional<api::Response> insist_at_leader(World& world, const api::Request& 
       std::ranges::count(request.headers, "idempotency-key", &api::Headers::value_type::first) > 0;
   world.violations().judged("no progress");
   std::string last = "no response";
-  for (const TimePoint end = world.now() + kBound; world.now() < end && !world.violations().any();
+  for (const TimePoint began = world.now();
+       world.now() < began + kBound && !world.violations().any();
        world.run_for(milliseconds(200))) {
     const auto leader = world.leader();
     auto response = leader ? world.ask(*leader, request, kTimeout) : std::nullopt;
@@ -29,9 +31,7 @@ std::optional<api::Response> insist_at_leader(World& world, const api::Request& 
     const bool has_error = response->body.starts_with('{') && response->body.contains("\"error\"");
     if (response->status == 200 && !has_error) return response;
     // The refusal may be stored under the key, and then every retry gets it again.
-    if (has_key && is_refused_by_quota(world, *response) &&
-        excluded("writes that fail on a full disk"))
-      return std::nullopt;
+    if (has_key && is_refused_by_quota(world, *response, began)) return std::nullopt;
     last = fmt::format("HTTP {}: {:.300}", response->status, response->body);
   }
   world.violations().report(

@@ -11,11 +11,12 @@ namespace lockstep::sim {
 void Client::begin_interactive(const Task& task) {
   const Swarm& swarm = world_.swarm();
   interactive_ = std::make_shared<InteractiveTransaction>(
-      task, InteractiveTransaction::Options{
-                .nodes = world_.size(),
-                .timeout = swarm.client_timeout,
-                .idle_limit = swarm.node.streams.idle_timeout,
-                .was_disk_full = [this] { return has_filled_a_disk(world_); }});
+      task, InteractiveTransaction::Options{.nodes = world_.size(),
+                                            .timeout = swarm.client_timeout,
+                                            .idle_limit = swarm.node.streams.idle_timeout,
+                                            .was_disk_full = [this, began = world_.now()] {
+                                              return may_have_met_full_disk(world_, began);
+                                            }});
   interactive_called_ = world_.now().time_since_epoch().count();
   if (world_.trace().enabled()) trace_invoke(world_.trace(), process_, task);
   continue_interactive();

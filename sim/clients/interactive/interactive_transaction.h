@@ -25,9 +25,9 @@ class InteractiveTransaction {
  public:
   struct Options {
     std::size_t nodes = 1;
-    Duration timeout{};     // Of one request.
-    Duration idle_limit{};  // -transaction-idle-timeout of the nodes.
-    std::function<bool()> was_disk_full;
+    Duration timeout{};                   // Of one request.
+    Duration idle_limit{};                // -transaction-idle-timeout of the nodes.
+    std::function<bool()> was_disk_full;  // Since the transaction began.
   };
   struct Send {
     api::Request request;

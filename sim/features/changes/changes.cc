@@ -23,7 +23,7 @@ bool lacks_disk_space(World& world, const ProposedWrite& write) {
   const auto has_small_quota = [](std::string_view command) {
     return !is_plenty(wire::decode_command(command).value().room);
   };
-  if (!has_filled_a_disk(world) || !std::ranges::any_of(write.commands, has_small_quota))
+  if (!last_effect_of_full_disk(world) || !std::ranges::any_of(write.commands, has_small_quota))
     return false;
   world.part<ErrorJudge>().judge(
       {.kind = ErrorKind::small_quota, .text = "an entry has a small quota", .since = world.now()});

@@ -49,12 +49,14 @@ void DumpLoader::load() {
   const std::int64_t number = ++last_sent_;
   std::string text = dump_text(number, rng_.between(1, 60));
   world_.clients().send(rng_.below(world_.size()), load_request(std::move(text)), kDumpTimeout,
-                        [this, number](const Exchange& exchange) { loaded(number, exchange); });
+                        [this, number, sent = world_.now()](const Exchange& exchange) {
+                          loaded(number, sent, exchange);
+                        });
 }
 
-void DumpLoader::loaded(std::int64_t dump, const Exchange& exchange) {
+void DumpLoader::loaded(std::int64_t dump, TimePoint sent, const Exchange& exchange) {
   Answer answer = read_answer(exchange);
-  if (answer.outcome == check::Outcome::ok && is_refused_by_quota(world_, exchange.response))
+  if (answer.outcome == check::Outcome::ok && is_refused_by_quota(world_, exchange.response, sent))
     answer.outcome = check::Outcome::fail;
   const bool is_ok = answer.outcome == check::Outcome::ok;
   if (is_ok && (answer.results.size() != 1 || !answer.results.front().error.empty()))

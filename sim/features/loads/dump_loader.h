@@ -19,7 +19,7 @@ class DumpLoader {
  private:
   void think();
   void load();
-  void loaded(std::int64_t dump, const Exchange& exchange);
+  void loaded(std::int64_t dump, TimePoint sent, const Exchange& exchange);
   void write_and_roll_back();
   void read();
   void judge_read(const Exchange& exchange, bool is_linearizable);

@@ -7,9 +7,11 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "sim/clients/answer.h"
+#include "sim/clients/full_disks.h"
 #include "sim/clients/requests.h"
 #include "sim/features/loads/foreign_database.h"
 #include "sim/features/undo/commit_undo.h"
@@ -77,7 +79,34 @@ enum class LoadOutcome : std::uint8_t {
   unknown,
 };
 
-LoadOutcome outcome_of_load(const Exchange& exchange, bool is_boot) {
+// When the first attempt of a load was sent.
+struct LoadStart {
+  explicit LoadStart(const World& world) : time(world.now()) {
+    for (std::size_t i = 0; i < world.size(); ++i) clocks.push_back(world.machine(i).clock().now());
+  }
+
+  TimePoint time;
+  std::vector<TimePoint> clocks;  // The monotonic clock of each machine.
+};
+
+// A load may fail on a full disk, at a seed's limit of steps or at -write-timeout. It must then
+// change nothing.
+bool has_load_hit_a_limit(World& world, const std::string& body, const LoadStart& start) {
+  if (body.contains("may or may not")) return false;
+  if (body.contains("disk is full")) return may_have_met_full_disk(world, start.time);
+  if (!body.contains("execute timeout") && !body.contains("(-write-timeout)")) return false;
+  if (world.swarm().node.database.limits.write_steps_max < sql::RequestLimits{}.write_steps_max)
+    return true;
+  // A node that has not restarted since the recovery still has the limit of the seed.
+  const Duration limit =
+      std::min(world.swarm().node.write_timeout, world.node_limits().write_timeout);
+  for (std::size_t i = 0; i < world.size(); ++i)
+    if (world.machine(i).clock().now() - start.clocks[i] >= limit) return true;
+  return false;
+}
+
+LoadOutcome outcome_of_load(World& world, const Exchange& exchange, bool is_boot,
+                            const LoadStart& start) {
   if (exchange.fate != Fate::answered) return LoadOutcome::unknown;
   const api::Response& response = exchange.response;
   // /boot has no other status for a lost leader.
@@ -89,11 +118,9 @@ LoadOutcome outcome_of_load(const Exchange& exchange, bool is_boot) {
   if (response.status == 200 && answer.outcome == check::Outcome::ok &&
       !response.body.contains("\"error\""))
     return LoadOutcome::loaded;
-  // A load may fail on a full disk or at -write-timeout. It must then change nothing.
-  for (const char* const limit : {"disk is full", "execute timeout", "(-write-timeout)"})
-    if (response.body.contains(limit) && !response.body.contains("may or may not") &&
-        excluded("loads that hit a resource limit"))
-      return LoadOutcome::not_loaded;
+  if (has_load_hit_a_limit(world, response.body, start) &&
+      excluded("loads that hit a resource limit"))
+    return LoadOutcome::not_loaded;
   if (response.status == 400 || response.status == 500 || answer.outcome == check::Outcome::ok)
     return LoadOutcome::invalid;
   return answer.outcome == check::Outcome::fail ? LoadOutcome::not_loaded : LoadOutcome::unknown;
@@ -184,11 +211,12 @@ class Importer {
     const std::string key = fmt::format("import {}", ++imports_);
     LoadOutcome outcome = LoadOutcome::not_loaded;
     Exchange last;
+    const LoadStart start(world_);
     for (unsigned attempt = 0; attempt < kImportAttempts; ++attempt) {
       last = send(import, key, attempt == 0 && rng_.chance(1, 2));
       if (!settle()) return false;
       // The key makes it safe to send again, but a refusal says nothing of an earlier attempt.
-      const LoadOutcome now = outcome_of_load(last, import.target == "/boot");
+      const LoadOutcome now = outcome_of_load(world_, last, import.target == "/boot", start);
       if (now != LoadOutcome::not_loaded) outcome = now;
       if (now == LoadOutcome::loaded || now == LoadOutcome::invalid) break;
     }

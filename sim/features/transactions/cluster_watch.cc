@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <utility>
 
 #include "node/common/settings.h"
 #include "node/stream/streams.h"
 #include "sim/clients/full_disks.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
@@ -62,7 +64,11 @@ Moment ClusterWatch::now() const {
   const auto& committed = world_.raft_oracle().committed();
   Moment moment = counts_;
   moment.time = world_.now();
-  moment.was_disk_full = has_filled_a_disk(world_);
+  moment.full_disk = last_effect_of_full_disk(world_);
+  for (const CauseLedger::Entry& entry : world_.trace().causes().entries())
+    if (entry.cause == CauseKind::memory_pressure)
+      moment.memory_pressure =
+          std::max(moment.memory_pressure, std::optional(std::min(entry.until, moment.time)));
   moment.committed = moment.position = LogIndex{committed.size()};
   moment.proposals = world_.write_oracle().stream_proposals().size();
   if (!committed.empty()) moment.oldest_term = committed.back().term;

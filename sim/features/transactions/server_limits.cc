@@ -138,7 +138,6 @@ void ServerLimits::fill(Call& call, Rng& rng) const {
 Transcript::Options transcript_options_of(const Swarm& swarm) {
   Transcript::Options options{
       .limits = swarm.node.streams,
-      .memory_is_scarce = swarm.scarcity.has_value(),
       .responses_are_short = varied_size(swarm, "hrana_response_bytes_max").has_value(),
       .stored_responses_are_short = varied_size(swarm, "stored_response_bytes_max").has_value(),
       .records_share_little_memory = varied_size(swarm, "all_recorded_bytes_max").has_value(),

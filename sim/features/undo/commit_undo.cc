@@ -318,11 +318,12 @@ class UndoDrill {
   std::optional<std::vector<Exchange>> send_until_admitted(const std::vector<api::Request>& all) {
     std::vector<Exchange> exchanges(all.size());
     for (unsigned attempt = 0; attempt < kQuotaAttempts; ++attempt) {
+      const TimePoint sent = world_.now();
       std::vector<api::Request> with_keys;
       for (const api::Request& request : all) with_keys.push_back(keyed(request));
       if (!send_until_decided(with_keys, exchanges, attempt == 0)) return std::nullopt;
       for (Exchange& exchange : exchanges)
-        if (is_refused_by_quota(world_, exchange.response)) exchange = {};
+        if (is_refused_by_quota(world_, exchange.response, sent)) exchange = {};
       if (std::ranges::all_of(exchanges, is_decided)) return exchanges;
       world_.run_for(seconds(1));
     }

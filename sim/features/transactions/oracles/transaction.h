@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -26,7 +27,9 @@ struct Moment {
   Term newest_term = {};               // Of any node so far.
   std::vector<TimePoint> clocks = {};  // The monotonic clock of each machine.
   bool is_version_2 = true;            // Every running node knows that it is committed.
-  bool was_disk_full = false;          // See has_filled_a_disk().
+  // The last moments so far at which these could affect a request.
+  std::optional<TimePoint> full_disk = {};
+  std::optional<TimePoint> memory_pressure = {};
   // These only grow. Two moments with the same count had no such event between them.
   std::uint64_t node_changes = 0;      // A node started or ended, or the members changed.
   std::uint64_t lost_leaders = 0;      // A node stopped following the leader that it knew.

@@ -67,12 +67,19 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
   return has_key && can_fail_keyed_request(code);
 }
 
+// A transaction keeps the disk quota with which it took the writer. A rerun has the key of an
+// earlier stream, and may get the response that is stored for that.
+bool Transcript::has_met_full_disk() const {
+  const Moment& began = is_open() ? transactions_.back().began : sent_;
+  return now_.full_disk >= (call_.is_rerun ? TimePoint{} : began.time) &&
+         excluded("writes that fail on a full disk");
+}
+
 // The commits of a request with a key form one entry, and the request keeps the writer until that
 // entry is complete. An error in between therefore replaces all its results.
 bool Transcript::can_fail_keyed_request(const std::string& code) const {
   // The key itself needs room.
-  if (code == "SQLITE_FULL")
-    return now_.was_disk_full && excluded("writes that fail on a full disk");
+  if (code == "SQLITE_FULL") return has_met_full_disk();
   // The entry cannot hold a transaction that is still open.
   if (code == "SQLITE_ERROR") return begins_later_transaction(call_);
   const Moment& began = is_open() ? transactions_.back().began : sent_;
@@ -154,7 +161,6 @@ void Transcript::check_cause(const Statement& statement, const Outcome& error) {
 // start of a request is judged, because the server may stop looking ahead later.
 void Transcript::check_failed_begin(const Reply& reply) {
   if (!is_autocommit()) return;
-  if (options_.memory_is_scarce && excluded("failed BEGINs in runs with memory pressure")) return;
   std::vector<std::pair<const Step*, const Outcome*>> steps;
   for (std::size_t i = 0; i < call_.operations.size() && steps.size() < 2; ++i) {
     const Operation& operation = call_.operations[i];
@@ -172,6 +178,8 @@ void Transcript::check_failed_begin(const Reply& reply) {
     return;
   // With query_only the BEGIN runs alone, and a write that has nothing to do still succeeds.
   if (write->statement.sql.contains("EXISTS")) return;
+  // A request that has been refused memory does not look ahead, so its BEGIN runs alone.
+  if (now_.memory_pressure >= sent_.time && excluded("failed BEGINs under memory pressure")) return;
   violations_.judged("aborted transaction continued");
   if (begun->code.starts_with("TRANSACTION_") && written->is_ok())
     report("aborted transaction continued",
@@ -212,7 +220,7 @@ void Transcript::check_resource_error(const Statement& statement, const Outcome&
   if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short &&
       excluded("results beyond a lowered limit"))
     return;
-  if (code != "SQLITE_FULL" || !now_.was_disk_full || !excluded("writes that fail on a full disk"))
+  if (code != "SQLITE_FULL" || !has_met_full_disk())
     report(kErrorCauseRule, fmt::format("{} failed with {}, but no such fault has occurred",
                                         statement.text(), error.text()));
 }
