@@ -3,7 +3,9 @@
 #include <string>
 
 #include "sim/clients/final/healed_requests.h"
+#include "sim/clients/full_disks.h"
 #include "sim/clients/requests.h"
+#include "sim/features/archive/archive_damage.h"
 #include "sim/features/changes/change_copy.h"
 #include "sim/features/changes/change_oracle.h"
 #include "sim/features/changes/gap_causes.h"
@@ -72,6 +74,49 @@ TEST_F(Excuses, an_io_error_at_a_start_needs_a_fault_during_that_start) {
   ASSERT_TRUE(converge(*world, seconds(30))) << violation();
   fail_start();
   EXPECT_EQ(violation(), "node failed to start: n3: bad descriptor");
+}
+
+TEST_F(Excuses, a_full_disk_explains_only_requests_that_began_before_the_quota_had_recovered) {
+  EXPECT_FALSE(may_have_met_full_disk(*world, TimePoint{}));
+  world->set_full(2, true);
+  world->run_for(seconds(10));
+  EXPECT_TRUE(may_have_met_full_disk(*world, world->now()));
+  world->set_full(2, false);
+  world->run_for(seconds(6));
+  const TimePoint early = world->now();
+  EXPECT_TRUE(may_have_met_full_disk(*world, early));
+  world->run_for(seconds(2));
+  EXPECT_FALSE(may_have_met_full_disk(*world, world->now()));
+  EXPECT_TRUE(may_have_met_full_disk(*world, early));
+  world->pause(1, seconds(1));
+  EXPECT_FALSE(may_have_met_full_disk(*world, world->now())) << "a later delay must not revive it";
+}
+
+TEST_F(Excuses, a_pause_prolongs_the_effect_of_a_full_disk) {
+  world->set_full(2, true);
+  world->pause(2, seconds(20));
+  world->set_full(2, false);
+  world->run_for(seconds(26));
+  EXPECT_TRUE(may_have_met_full_disk(*world, world->now()));
+  world->run_for(seconds(2));
+  EXPECT_FALSE(may_have_met_full_disk(*world, world->now()));
+}
+
+TEST(DamagedArchive, an_object_explains_nothing_after_a_later_base_or_in_another_history) {
+  const std::string cluster(32, 'a');
+  const std::string history = cluster + "-00000001";
+  ArchiveDamage damage;
+  damage.add(to_string(node::ObjectName{history, node::ObjectKind::log, {5}, {9}, 0, {1000}, 7}));
+  EXPECT_TRUE(damage.touches(history, LogIndex{1}));
+  EXPECT_TRUE(damage.touches(cluster, LogIndex{8}));
+  EXPECT_FALSE(damage.touches(history, LogIndex{10}));
+  EXPECT_FALSE(damage.touches(history, LogIndex{1}, LogIndex{4}));
+  EXPECT_FALSE(damage.touches(cluster + "-00000002", LogIndex{1}));
+  EXPECT_FALSE(damage.has_mark());
+  damage.add(".last-cluster");
+  EXPECT_TRUE(damage.has_mark());
+  damage.replaced(".last-cluster");
+  EXPECT_FALSE(damage.has_mark());
 }
 
 class MisplacedBatch : public Excuses {

@@ -13,6 +13,7 @@
 #include "node/archive/settings_record.h"
 #include "node/archive/target.h"
 #include "sim/clients/final/healed_requests.h"
+#include "sim/features/archive/archive_damage.h"
 #include "sim/features/archive/archive_oracle.h"
 #include "sim/features/archive/restore_oracle.h"
 #include "sim/features/archive/writer_oracle.h"
@@ -54,13 +55,14 @@ struct SimArchive::Bucket {
       : world(world_in),
         policy(policy_in),
         store(world.queue(), world.trace(), world.rng().derive("archive store"), options),
-        oracle(world.violations(), store, world.rng().derive("archive oracle")),
-        writers(world, policy) {
+        oracle(world.violations(), store, damage, world.rng().derive("archive oracle")),
+        writers(world, policy, damage) {
     store.observe(std::bind_front(&Bucket::observe, this));
   }
 
   void observe(std::size_t number, const std::string& key, const SimStore::Object* next) {
     changed = true;
+    damage.replaced(key.substr(std::string_view(kArchivePrefix).size()));
     if (next != nullptr && key.contains(".cloned-"))
       world.violations().report(world.now(), "archive is described wrongly",
                                 fmt::format("{} stored {}, although the cluster has no clone",
@@ -167,12 +169,7 @@ struct SimArchive::Bucket {
 
   // Precondition: the archive has all that the leader has applied.
   void restore_new_cluster(std::size_t leader) {
-    // Once an object is deleted or corrupted, a history may have gaps, and a leader may begin a
-    // base or a history at any time. A restore must give the right state, and succeed if the intact
-    // objects suffice. Inspection is checked only on unbroken histories.
-    if (!world.swarm().archives || (is_damaged && excluded("damaged archives")) ||
-        !rng.chance(1, 2))
-      return;
+    if (!world.swarm().archives || !rng.chance(1, 2)) return;
     const Machine& machine = world.machine(leader);
     const LogIndex archived = machine.node().applied();
     ArchivedCluster original{.prefix = kArchivePrefix,
@@ -182,7 +179,9 @@ struct SimArchive::Bucket {
                                  "WHERE name IN (SELECT tbl_name FROM sqlite_schema) "
                                  "AND name NOT GLOB 'sqlite_*' GROUP BY name",
                              .response = {}};
-    if (is_default_choice(original.history)) original.history.clear();
+    if (oracle.is_newest_state_damaged(original.history) && excluded("damaged archives")) return;
+    // The choice of a history reads the marks, and the objects of the other histories.
+    if (damage.count() == 0 && is_default_choice(original.history)) original.history.clear();
     const auto response = insist_at_leader(world, {.method = "POST",
                                                    .target = "/db/query?level=linearizable",
                                                    .headers = {{"content-type", "text/plain"}},
@@ -202,6 +201,7 @@ struct SimArchive::Bucket {
   Rng mark_rng = rng.derive("leader mark");
   node::ArchivePolicy policy;
   SimStore store;
+  ArchiveDamage damage;
   ArchiveOracle oracle;
   RestoreOracle restores{world.violations(), world.rng().derive("restore oracle")};
   ArchiveWriterOracle writers;
@@ -210,7 +210,6 @@ struct SimArchive::Bucket {
   unsigned damages_left = 0;
   bool damages_bases = false;
   bool has_base = false;
-  bool is_damaged = false;
   bool changed = false;
   std::map<std::size_t, std::unique_ptr<node::ArchiveTarget>> targets;
 };
@@ -271,11 +270,7 @@ void SimArchive::after_step(const Machine& machine) {
   std::vector<const Machine*> all;
   for (std::size_t each = 0; each < world_.size(); ++each) all.push_back(&world_.machine(each));
   bucket_->restores.after_step(machine, all);
-  const auto space = world_.machine(machine.number()).disk().space();
-  const bool has_room = space && space->free_bytes > SimDisk::kUnbounded / 2 &&
-                        bucket_->policy.backlog_bytes_max == UINT64_MAX;
-  bucket_->writers.after_step(world_.now(), machine, target(machine.number()).status, has_room,
-                              all);
+  bucket_->writers.after_step(world_.now(), machine, target(machine.number()).status, all);
 }
 
 std::function<void()> SimArchive::watch_stop(const Machine& machine) {
@@ -301,9 +296,9 @@ void SimArchive::drain(std::size_t machine, std::function<void()> done) {
 
 void SimArchive::damage(const std::string& key, bool deletes) {
   world_.trace().add("archive damage", deletes);
-  bucket_->is_damaged = true;
-  bucket_->oracle.expect_damage();
-  bucket_->writers.damaged(key.substr(std::string_view(kArchivePrefix).size()));
+  const std::string name = key.substr(std::string_view(kArchivePrefix).size());
+  bucket_->damage.add(name);
+  bucket_->writers.damaged(name);
   std::string& bytes = bucket_->store.objects().at(key).bytes;
   // The header is spared, because a changed version is a newer format and not damage.
   static_assert(excluded("damage to the version of an archive object"));

@@ -68,20 +68,40 @@ void ArchiveOracle::after_step(const node::Node& node) {
     settings_[{to_string(membership.cluster), point.index}] = settings_in_force(membership);
 }
 
+bool ArchiveOracle::is_newest_state_damaged(const std::string& history) const {
+  const auto bases = list(node::name_prefix(history, node::ObjectKind::base));
+  return damage_.touches(history,
+                         bases.empty() ? LogIndex{} : node::parse_object_name(bases.back())->first);
+}
+
+// A restore to an index needs only the newest base before it, and the log from there. A restore to
+// a time may look at any object.
+bool ArchiveOracle::needs_damaged_object(const node::ArchiveHistory& history,
+                                         const restore::RestorePoint& point) const {
+  LogIndex first = history.bases.front().first;
+  if (!point.index)
+    return damage_.touches(history.name,
+                           history.logs.empty() ? first : std::min(first, history.logs[0].first));
+  for (const node::ObjectName& base : history.bases)
+    if (base.last <= *point.index && history.parts_of(base)) first = base.first;
+  return damage_.touches(history.name, first, *point.index);
+}
+
 void ArchiveOracle::check(TimePoint now) {
   auto histories = node::read_catalog(list(""));
   std::erase_if(histories, [this](const node::ArchiveHistory& history) {
     // A history that retention deletes may have gaps, because a deposed leader may still add to it.
     return history.bases.empty() ||
            (retired_.contains(history.name) && excluded("histories that retention deletes")) ||
-           (is_damaged_ && history.ranges().empty()) ||
+           (is_newest_state_damaged(history.name) && history.ranges().empty()) ||
            std::ranges::none_of(hashes_, [&history](const auto& known) {
              return to_string(known.first) == history.cluster();
            });
   });
   if (histories.empty()) return;
   for (const node::ArchiveHistory& history : histories) {
-    if (is_damaged_ && excluded("damaged archives")) break;
+    // The gap that damage leaves must end with the next base.
+    if (is_newest_state_damaged(history.name) && excluded("damaged archives")) continue;
     violations_.judged("archive has a gap");
     const LogIndex end = node::state_index(*history.tail());
     if (!history.newest_base_reaches(end))
@@ -131,7 +151,7 @@ bool ArchiveOracle::check_restore(TimePoint now, const node::ArchiveHistory& his
   const auto restored = restore::restore_archive(
       history, point, [this](const std::string& name) { return get(name); }, file);
   if (!restored) {
-    if (!is_damaged_ || !excluded("damaged archives"))
+    if (!needs_damaged_object(history, point) || !excluded("damaged archives"))
       violations_.report(now, "archive restores the wrong state", restored.error().text);
     return false;
   }
@@ -156,7 +176,10 @@ void ArchiveOracle::check_settings(TimePoint now, const node::ArchiveHistory& hi
           .value();
   // Settings that come without a warning must always be right.
   if (!found.settings || !found.warning.empty()) {
-    if (is_damaged_ && excluded("damaged archives")) return;
+    // The record of an index is found by the names of the objects that hold it.
+    if ((damage_.has_settings_of(history.name) || damage_.touches(history.name, index, index)) &&
+        excluded("damaged archives"))
+      return;
     if ((index < settings_kept_from_[history.name] || retired_.contains(history.name)) &&
         excluded("histories that retention deletes"))
       return;

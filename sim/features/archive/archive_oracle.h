@@ -1,5 +1,5 @@
 // ArchiveOracle restores databases from the simulated target. A restore must give the hash that a
-// replica reported at that index. With a damaged or missing object it must give that hash or fail.
+// replica reported at that index. It may fail only if it needs a damaged or missing object.
 // The archived settings must be those of that replica's log at the index.
 #pragma once
 
@@ -15,6 +15,7 @@
 #include "node/archive/settings_record.h"
 #include "node/node.h"
 #include "restore/archive/restore.h"
+#include "sim/features/archive/archive_damage.h"
 #include "sim/machine/store/object_store.h"
 #include "sim/oracles/violation.h"
 
@@ -22,14 +23,12 @@ namespace lockstep::sim {
 
 class ArchiveOracle {
  public:
-  ArchiveOracle(Violations& violations, const SimStore& store, Rng rng)
-      : violations_(violations), store_(store), rng_(rng) {}
+  ArchiveOracle(Violations& violations, const SimStore& store, const ArchiveDamage& damage, Rng rng)
+      : violations_(violations), store_(store), damage_(damage), rng_(rng) {}
 
   // A node is about to delete this object.
   void deleted(const node::ObjectName& name);
   void deleted(const node::SettingsRecord& record);
-  // From now on the stored objects may have gaps, and a restore may fail.
-  void expect_damage() { is_damaged_ = true; }
 
   // Records the node's newest hash, and its settings there.
   void after_step(const node::Node& node);
@@ -37,8 +36,13 @@ class ArchiveOracle {
   void check(TimePoint now);
   // Restores the node's cluster at `index`. Returns false if no history can.
   bool check_index(TimePoint now, const node::Node& node, LogIndex index);
+  // Whether damage has hit the newest base of the history, or anything after it.
+  [[nodiscard]] bool is_newest_state_damaged(const std::string& history) const;
 
  private:
+  // Whether a restore to this point may need an object that was deleted or corrupted.
+  [[nodiscard]] bool needs_damaged_object(const node::ArchiveHistory& history,
+                                          const restore::RestorePoint& point) const;
   [[nodiscard]] Result<std::string> get(const std::string& name) const;
   [[nodiscard]] std::vector<std::string> list(const std::string& prefix) const;
   // Returns whether the restore succeeded.
@@ -51,8 +55,8 @@ class ArchiveOracle {
 
   Violations& violations_;
   const SimStore& store_;
+  const ArchiveDamage& damage_;
   Rng rng_;
-  bool is_damaged_ = false;
   // Histories that retention has begun to delete whole. A deposed leader may still add to them.
   std::set<std::string> retired_;
   std::map<ClusterId, std::map<LogIndex, std::uint64_t>> hashes_;

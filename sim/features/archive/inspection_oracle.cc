@@ -233,7 +233,7 @@ void check_inspection(Violations& violations, TimePoint now,
   };
   if (!std::ranges::all_of(objects, is_intact) && excluded("damaged archives")) return;
   Inspection inspection(objects, rng);
-  if (!inspection.is_whole() && excluded("damaged archives")) return;
+  if (!inspection.is_whole() && excluded("inspection of histories that are not one range")) return;
   violations.judged(kWrongInspection);
   std::string wrong = inspection.check_events();
   if (wrong.empty()) wrong = inspection.check_verification();

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "node/archive/catalog.h"
+#include "sim/clients/full_disks.h"
 #include "sim/features/causes/error_judge.h"
 #include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
@@ -33,12 +34,16 @@ Term term_of_machine(const Machine& machine) {
 
 }  // namespace
 
-ArchiveWriterOracle::ArchiveWriterOracle(World& world, const node::ArchivePolicy& policy)
-    : world_(world), violations_(world.violations()), policy_(policy) {}
+ArchiveWriterOracle::ArchiveWriterOracle(World& world, const node::ArchivePolicy& policy,
+                                         const ArchiveDamage& damage)
+    : world_(world), violations_(world.violations()), policy_(policy), damage_(damage) {}
 
-// A leader that finds a damaged object writes a new base, or starts a new history.
-bool ArchiveWriterOracle::is_excused_by_damage(std::string_view deed) {
-  if (!is_damaged_ || !excluded("damaged archives")) return false;
+// A leader that finds a damaged object writes a new base, or starts a new history. It looks only at
+// the marks, and at the objects from the newest base on, which begins at `from`.
+bool ArchiveWriterOracle::is_excused_by_damage(std::string_view scope, LogIndex from,
+                                               std::string_view deed) {
+  if (!(damage_.touches(scope, from) || damage_.has_mark()) || !excluded("damaged archives"))
+    return false;
   world_.part<ErrorJudge>().judge(
       {.kind = ErrorKind::archive_rewrite, .text = deed, .since = world_.now()});
   return true;
@@ -50,13 +55,16 @@ ArchiveWriterOracle::Writer& ArchiveWriterOracle::watch_clock(const Machine& mac
   const std::int64_t offset =
       wall.unix_ms - ((machine.clock().now() - TimePoint{}) / milliseconds(1));
   if (!writer.wall_offset_ms) writer.wall_offset_ms = offset;
-  if (std::abs(offset - *writer.wall_offset_ms) > 1) writer.has_wall_jumped = true;
+  if (std::abs(offset - *writer.wall_offset_ms) > 1) {
+    ++writer.wall_jumps;
+    writer.wall_offset_ms = offset;
+  }
   writer.latest_wall = std::max(writer.latest_wall, wall);
   return writer;
 }
 
 void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
-                                     const node::ArchiveStatus& status, bool has_room,
+                                     const node::ArchiveStatus& status,
                                      std::span<const Machine* const> all) {
   Writer& writer = watch_clock(machine);
   const LogIndex first = machine.node().core().first_index();
@@ -64,12 +72,7 @@ void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
   if (std::exchange(writer.process, machine.starts()) != machine.starts()) {
     writer.first_index = first;
     writer.applied = applied;
-    writer.has_had_room = true;
-    writer.times_filled = machine.disk().times_filled();
   }
-  // A worker can find the disk full between two steps.
-  writer.has_had_room =
-      writer.has_had_room && has_room && writer.times_filled == machine.disk().times_filled();
   const bool is_new = !status.history.empty() && histories_.insert(status.history).second;
   const bool has_advanced = std::exchange(writer.archived, status.archived) < status.archived;
   if (!is_new && !has_advanced && first == writer.first_index && applied == writer.applied) return;
@@ -87,8 +90,13 @@ void ArchiveWriterOracle::after_step(TimePoint now, const Machine& machine,
                                      machine.name(), status.archived.value, cluster.stored.value));
   }
   if (std::exchange(writer.first_index, first) == first || !cluster.first_upload) return;
-  // A node that has lacked room may compact entries that the archive lacks.
-  if (!writer.has_had_room && excluded("archive gaps on a full disk")) return;
+  // A node that lacks room may compact entries that the archive lacks.
+  if (policy_.backlog_bytes_max != UINT64_MAX &&
+      excluded("archive gaps under a small backlog limit"))
+    return;
+  if (world_.trace().causes().has_lasted(CauseKind::full_disk, {machine.number()}, TimePoint{}) &&
+      may_have_met_full_disk(world_, now) && excluded("archive gaps on a full disk"))
+    return;
   // A leader need not know of an object for its first 5 s.
   if (now < *cluster.first_upload + kListedWithin && excluded("objects that a listing may lack"))
     return;
@@ -104,15 +112,18 @@ void ArchiveWriterOracle::note_commits(Cluster& cluster, const Machine& machine,
                                        std::span<const Machine* const> all) {
   const raft::Core& core = machine.node().core();
   std::vector<WallTime> walls;
+  std::vector<unsigned> jumps;
   walls.reserve(all.size());
+  jumps.reserve(all.size());
   for (const Machine* each : all) {
-    watch_clock(*each);
+    jumps.push_back(watch_clock(*each).wall_jumps);
     walls.push_back(each->clock().wall());
   }
   for (LogIndex index = after.next(); index <= machine.node().applied(); index = index.next()) {
     const auto term = core.term_at(index);
     if (!term) continue;
-    Commit& commit = cluster.commits.try_emplace(index, Commit{*term, walls, {}}).first->second;
+    Commit& commit =
+        cluster.commits.try_emplace(index, Commit{*term, walls, {}, jumps}).first->second;
     if (core.role() == raft::Role::leader && (commit.leader_applied.empty() || term == core.term()))
       commit.leader_applied = walls;
   }
@@ -124,9 +135,13 @@ void ArchiveWriterOracle::check_new_history(TimePoint now, const Cluster& cluste
   const End& end = std::ranges::max_element(cluster.ends, {}, [](const auto& each) {
                      return each.second.index;
                    })->second;
+  LogIndex newest_base;
+  for (const Base& base : cluster.bases) newest_base = std::max(newest_base, base.name.first);
   if ((now < end.uploaded_at + kListedWithin && excluded("objects that a listing may lack")) ||
       end.index.next() < writers_[machine.number()].first_index ||
-      end.index > machine.node().applied() || is_excused_by_damage("a leader starts a new history"))
+      end.index > machine.node().applied() ||
+      is_excused_by_damage(cluster_of_machine(machine), newest_base,
+                           "a leader starts a new history"))
     return;
   violations_.report(now, "archive loses part of its window",
                      fmt::format("{} started a new history, although its log continues the one "
@@ -159,7 +174,8 @@ void ArchiveWriterOracle::uploaded(TimePoint now, const Machine& machine,
   if (name.kind == node::ObjectKind::base && bases_after_damage_.contains(name.writer))
     world_.trace().causes().end(CauseKind::damaged_archive);
   if (name.kind == node::ObjectKind::base)
-    cluster.bases.push_back({name, machine.number(), machine.starts(), term_of_machine(machine)});
+    cluster.bases.push_back({name, machine.number(), machine.starts(), term_of_machine(machine),
+                             watch_clock(machine).wall_jumps});
 }
 
 // Objects count even if they have been deleted since. A base that no write overlaps needs no log.
@@ -179,9 +195,7 @@ void ArchiveWriterOracle::check_order(TimePoint now, const Cluster& cluster,
 
 void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, const Machine& machine,
                                       const node::ObjectName& name, const std::string& bytes) {
-  // After a jump of the node's wall clock, the times that it archives cannot be predicted. Restores
-  // by time are still checked.
-  if (watch_clock(machine).has_wall_jumped && excluded("archive times after a clock jump")) return;
+  const unsigned wall_jumps = watch_clock(machine).wall_jumps;
   const node::ArchivedLog log =
       decode_archived_log(name, node::decode_object(to_string(name), bytes).value()).value();
   for (LogIndex index = name.first; index <= name.last; index = index.next()) {
@@ -189,6 +203,11 @@ void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, con
     const auto found = cluster.commits.find(index);
     if (found == cluster.commits.end() || found->second.term != entry.term ||
         found->second.leader_applied.empty())
+      continue;
+    // If the node's wall clock has jumped since the entry was first applied, the time that it
+    // archives cannot be predicted. Restores by time are still checked.
+    if (found->second.wall_jumps[machine.number()] != wall_jumps &&
+        excluded("archive times after a clock jump"))
       continue;
     const WallTime first = found->second.first_applied[machine.number()];
     const WallTime last = found->second.leader_applied[machine.number()];
@@ -203,11 +222,9 @@ void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, con
   }
 }
 
-// One early base is excused: the request for the previous one may be a late one of an earlier term.
 void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluster,
                                             const Machine& machine, const node::ObjectName& start) {
   Writer& writer = watch_clock(machine);
-  if (writer.has_wall_jumped && excluded("archive times after a clock jump")) return;
   if (cluster.bases.empty()) return;
   const Base& last = cluster.bases.back();
   if (last.name.history != start.history || last.name.writer == start.writer ||
@@ -217,16 +234,22 @@ void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluste
   violations_.judged("archive uploads in a loop");
   const Duration age = milliseconds(start.time.unix_ms - last.name.time.unix_ms);
   if (age < Duration::zero() || age + milliseconds(1) >= policy_.base_interval) return;
-  if (is_excused_by_damage("a leader starts a base before it is due")) return;
+  if (last.wall_jumps != writer.wall_jumps && excluded("archive times after a clock jump")) return;
+  if (is_excused_by_damage(start.history, last.name.first,
+                           "a leader starts a base before it is due"))
+    return;
+  // The request for the previous base may be a late one of an earlier term. A leader that finds
+  // damage abandons a base that it has just stored. And a clock that was set back passes the time
+  // of another cluster's announcement again.
+  const std::size_t early_bases_max = 1 + extra_bases_ + damage_.count() + writer.wall_jumps;
   writer.early_bases.insert(start.writer);
-  if (writer.early_bases.size() > early_bases_max_ || !excluded("one early base"))
+  if (writer.early_bases.size() > early_bases_max || !excluded("one early base"))
     violations_.report(now, "archive uploads in a loop",
                        fmt::format("{} began another base {} ms after {}", machine.name(),
                                    age / milliseconds(1), to_string(last.name)));
 }
 
 void ArchiveWriterOracle::damaged(const std::string& name) {
-  is_damaged_ = true;
   bases_after_damage_.clear();
   world_.trace().causes().begin(CauseKind::damaged_archive);
   // A second flip of a bit may undo the first.

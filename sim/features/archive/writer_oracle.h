@@ -6,7 +6,7 @@
 // - A base is stored after its parts and the log that it needs.
 // - The status reports no index as archived that no object has.
 // - The bounds on the time of each entry contain the moment of its commit.
-// - A leader starts no base before one is due, unless an object was damaged.
+// - A leader starts no base before one is due, unless its last base or the log after it is damaged.
 #pragma once
 
 #include <cstddef>
@@ -21,6 +21,7 @@
 
 #include "node/archive/objects.h"
 #include "node/archive/target.h"
+#include "sim/features/archive/archive_damage.h"
 #include "sim/machine/machine.h"
 #include "sim/oracles/violation.h"
 
@@ -30,11 +31,11 @@ class World;
 
 class ArchiveWriterOracle {
  public:
-  ArchiveWriterOracle(World& world, const node::ArchivePolicy& policy);
+  ArchiveWriterOracle(World& world, const node::ArchivePolicy& policy, const ArchiveDamage& damage);
 
   // `all` has every machine, by number.
   void after_step(TimePoint now, const Machine& machine, const node::ArchiveStatus& status,
-                  bool has_room, std::span<const Machine* const> all);
+                  std::span<const Machine* const> all);
   void uploaded(TimePoint now, const Machine& machine, const node::ObjectName& name,
                 const std::string& bytes);
   void deleted(TimePoint now, const Machine& machine, const node::ObjectName& name);
@@ -43,20 +44,22 @@ class ArchiveWriterOracle {
   // A fault has deleted or corrupted the object with this name, which may also be a mark.
   void damaged(const std::string& name);
   // Another cluster has announced itself, which an idle leader answers with one base.
-  void expect_extra_base() { ++early_bases_max_; }
+  void expect_extra_base() { ++extra_bases_; }
 
  private:
-  // Each list has the wall clock of every machine.
+  // Each list has a value for every machine.
   struct Commit {
     Term term;
     std::vector<WallTime> first_applied;
     std::vector<WallTime> leader_applied;  // By the leader of `term`, or else by the first leader.
+    std::vector<unsigned> wall_jumps;      // Of each machine, when the entry was first applied.
   };
   struct Base {
     node::ObjectName name;
     std::size_t machine;
     std::uint64_t process;
     Term term;
+    unsigned wall_jumps;  // Of that machine, when the base was stored.
   };
   // Where a leader can continue a history. A base may begin beyond the uploaded log, so its `start`
   // object counts only while the history has no log and no finished base.
@@ -79,12 +82,10 @@ class ArchiveWriterOracle {
     std::uint64_t process = 0;
     LogIndex first_index;
     LogIndex applied;
-    LogIndex archived;               // In its status.
-    bool has_had_room = true;        // In this process.
-    std::uint64_t times_filled = 0;  // Of its disk, when the process started.
+    LogIndex archived;  // In its status.
     WallTime latest_wall;
     std::optional<std::int64_t> wall_offset_ms;
-    bool has_wall_jumped = false;
+    unsigned wall_jumps = 0;
     std::set<std::uint64_t> early_bases;  // Their `writer`, which a repeated upload keeps.
   };
   Writer& watch_clock(const Machine& machine);
@@ -96,19 +97,20 @@ class ArchiveWriterOracle {
                    const node::ObjectName& name, const std::string& bytes);
   void check_base_is_due(TimePoint now, const Cluster& cluster, const Machine& machine,
                          const node::ObjectName& start);
-  [[nodiscard]] bool is_excused_by_damage(std::string_view deed);
+  [[nodiscard]] bool is_excused_by_damage(std::string_view scope, LogIndex from,
+                                          std::string_view deed);
   [[nodiscard]] bool was_damaged_young(const Cluster& cluster, const node::ObjectName& base,
                                        std::size_t machine) const;
 
   World& world_;
   Violations& violations_;
   const node::ArchivePolicy policy_;
-  bool is_damaged_ = false;
+  const ArchiveDamage& damage_;
   std::set<std::uint64_t> bases_after_damage_;  // The `writer` of those begun since the latest one.
   // For each damaged object, the latest retention cutoff of each machine before the damage, or 0
   // if its base did not exist yet.
   std::map<std::string, std::map<std::size_t, WallTime>> damage_cutoffs_;
-  unsigned early_bases_max_ = 1;
+  unsigned extra_bases_ = 0;
   std::map<std::string, Cluster> clusters_;
   std::set<std::string> histories_;
   std::map<std::size_t, Writer> writers_;

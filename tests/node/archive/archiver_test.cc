@@ -297,9 +297,9 @@ TEST_F(Archiving, a_listing_that_shows_nothing_is_an_error_and_causes_no_upload)
 
 TEST_F(Archiving, a_target_that_loses_every_object_gets_ever_fewer_bases) {
   start(1);
-  damage(catalog().at(0).bases.at(0), true);
   for (int i = 0; i < 6000; ++i) {
-    store().objects().clear();
+    while (!store().objects().empty())
+      world->part<SimArchive>().damage(std::string(store().objects().begin()->first), true);
     world->run_for(milliseconds(100));
   }
   EXPECT_LE(archive().bases, 9U);
