@@ -96,7 +96,8 @@ void ReplayedReads::judge_after(LogIndex index, std::span<const ExecutedWrite> w
     if (index < read.first) return false;
     const bool right = is_right(read, plain);
     if (!right && index < read.last) return false;
-    if (has_statistics_ && excluded("nondeterministic reads")) return true;
+    // A reader may plan with other statistics than plain SQLite.
+    if (!right && has_statistics_ && excluded("nondeterministic reads")) return true;
     violations_.judged("query result differs from plain SQLite");
     if (!right)
       violations_.report(now_, "query result differs from plain SQLite",

@@ -24,7 +24,12 @@ constexpr Rule kClaimRule{"transaction outcome contradicts response"};
 constexpr Rule kSessionRule{"session read misses what its client saw"};
 constexpr sql::Counters kUnknownCounters{kUnknownCounter, kUnknownCounter};
 
-std::vector<std::size_t> units_in(const std::string& command) {
+std::vector<std::size_t> units_in(const ExecutedWrite& write) {
+  const std::string& command = write.command;
+  // The schema of a loaded file has tags too.
+  if (!wire::is_of_kind(command, wire::CommandKind::execute) &&
+      !wire::is_of_kind(command, wire::CommandKind::request))
+    return {};
   std::vector<std::size_t> numbers;
   for (std::size_t at = command.find(kUnitTag); at != std::string::npos;
        at = command.find(kUnitTag, at + 1)) {
@@ -114,7 +119,7 @@ class UnitOracle {
     const bool is_whole = replayed.value == world_.raft_oracle().committed().size();
     for (const Unit& unit : units_) {
       if (logged_.contains(unit.number) || world_.violations().any()) continue;
-      if (is_whole && has_lost_response(unit))
+      if (is_whole && has_lost_response(unit) && excluded("errors that are too long to be stored"))
         judge_stored_error(unit);
       else if (is_whole && may_have_committed_empty(unit))
         judge_empty_commit(unit);
@@ -156,10 +161,7 @@ class UnitOracle {
   // Returns false if the effect of the write is unknown.
   bool replay(const ExecutedWrite& write, std::size_t writes_in_entry) {
     const wire::Command command = wire::decode_command(write.command).value();
-    // The schema of a loaded file has tags too.
-    const bool has_sql =
-        command.kind == wire::CommandKind::execute || command.kind == wire::CommandKind::request;
-    const std::vector<std::size_t> numbers = units_in(has_sql ? write.command : "");
+    const std::vector<std::size_t> numbers = units_in(write);
     if (write.is_of_stream) {
       for (const std::size_t number : numbers) {
         const Unit& unit = units_.at(number);
@@ -220,9 +222,9 @@ class UnitOracle {
     const std::size_t probed = at + 1 - (unit.steps.size() - probe.steps.size());
     for (std::size_t state = state_at(unit.oldest); state <= newest; ++state) {
       if (!run_steps(states_.files[state], states_.staging, probe, probed, observed)
-               .difference.empty())
+               .difference.empty() ||
+          !excluded("descriptions and counts of changes before a repeat"))
         continue;
-      static_assert(excluded("descriptions and counts of changes before a repeat"));
       const Unit rest = with_results_only(unit, at + 1);
       return run_on_writer(file, newest, rest, count - (unit.steps.size() - rest.steps.size()),
                            observed);
@@ -370,7 +372,6 @@ class UnitOracle {
   // With a small limit on stored responses, even one that holds only an error is not stored, and a
   // repeat gets ALREADY_COMMITTED. A unit without an entry must then fail on plain SQLite.
   void judge_stored_error(const Unit& unit) {
-    static_assert(excluded("errors that are too long to be stored"));
     find_state(kClaimRule, unit, state_at(unit.oldest), unit.newest, [&](const std::string& file) {
       const bool fails = run_steps(file, states_.staging, unit, unit.steps.size(), {}).has_failed;
       return fails ? "" : "it succeeds, and was reported as committed, but no entry holds it";
@@ -407,9 +408,9 @@ class UnitOracle {
       // No lost commit can explain a refusal to write. But with query_only, the refusal comes from
       // the writer, and waits neither for the commit of its schema nor for those that earlier steps
       // have seen.
-      const bool is_refused =
-          step.seen->code == "SQLITE_READONLY" &&
-          (!is_query_only(unit) || (follows_snapshot_reads && !may_see_uncommitted_schema(step)));
+      const bool is_refused = step.seen->code == "SQLITE_READONLY" &&
+                              (!is_query_only(unit) ||
+                               (follows_snapshot_reads && !may_see_uncommitted_schema(unit, step)));
       if (step.seen->code == "SQLITE_CONSTRAINT" || is_refused) confirmed = i + 1;
     }
     // The results of a transaction that does not commit may include rows of a write that a leader
@@ -419,10 +420,22 @@ class UnitOracle {
       if (count > 0) judge_steps(unit, count, count > on_snapshot);
   }
 
-  [[nodiscard]] bool may_see_uncommitted_schema(const UnitStep& step) const {
-    return std::ranges::any_of(units_, [&](const Unit& other) {
-      return other.began <= step.newest && other.newest > step.newest && changes_schema(other);
-    });
+  // Whether a leader that ran during the unit had proposed a schema change which was not committed
+  // by the step's response. A lost proposal is gone when its leader steps down.
+  [[nodiscard]] bool may_see_uncommitted_schema(const Unit& unit, const UnitStep& step) const {
+    const auto& committed = world_.raft_oracle().committed();
+    const auto is_earlier_change = [&](std::size_t number) {
+      return units_.at(number).began <= step.newest && changes_schema(units_[number]);
+    };
+    for (const auto& [position, writes] : world_.write_oracle().all_writes()) {
+      const auto [index, term] = position;
+      if (index <= step.newest && committed[index.value - 1].term == term) continue;
+      if (!world_.write_oracle().leader_clocks().has_led_since(term, unit.sent)) continue;
+      for (const ExecutedWrite& write : writes)
+        if (std::ranges::any_of(units_in(write), is_earlier_change))
+          return excluded("refusals under query_only beside an uncommitted schema change");
+    }
+    return false;
   }
 
   void judge_steps(const Unit& unit, std::size_t count, bool is_on_writer) {
