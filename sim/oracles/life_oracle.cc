@@ -72,7 +72,7 @@ void LifeOracle::logged(Machine& machine, std::string_view module, std::string_v
   // A node that logs a snapshot installation, or that no voter can take over, need not take a
   // snapshot or transfer leadership.
   if (line.contains("a snapshot from another node is being installed") &&
-      excluded("the log of a stopping node"))
+      may_install_snapshot(machine) && excluded("the log of a stopping node"))
     stop.installs_snapshot = true;
   // No voter can take over, for example because all of them need a snapshot.
   if (line == "leadership transfer failed: cannot find peer" &&
@@ -88,11 +88,23 @@ void LifeOracle::reopening(const Machine& machine, const node::End& reason) {
 }
 
 void LifeOracle::reopened(const Machine& machine) {
-  if (!machine.alive() || !processes_[machine.number()].must_repair) return;
+  if (!machine.alive()) return;
+  Process& process = processes_[machine.number()];
+  process.has_asked_for_snapshot = false;
+  if (!process.must_repair) return;
   violations_.judged("damaged database reopened");
   if (machine.running())
     report(machine, "damaged database reopened",
            "found its database damaged, and opened it again without a repair");
+}
+
+void LifeOracle::asks_for_snapshot(const Machine& machine) {
+  processes_[machine.number()].has_asked_for_snapshot = true;
+}
+
+bool LifeOracle::may_install_snapshot(const Machine& machine) const {
+  const auto process = processes_.find(machine.number());
+  return process != processes_.end() && process->second.has_asked_for_snapshot;
 }
 
 void LifeOracle::check_recovery(const Machine& machine, Process& process) {

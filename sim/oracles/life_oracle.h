@@ -47,6 +47,11 @@ class LifeOracle final : public ProcessWatcher {
   // See MachineHost.
   void reopening(const Machine& machine, const node::End& reason);
   void reopened(const Machine& machine);
+  void asks_for_snapshot(const Machine& machine);
+
+  // Whether the node has asked for a snapshot since it opened. It opens again when it has installed
+  // one.
+  [[nodiscard]] bool may_install_snapshot(const Machine& machine) const;
 
   // Whether the database must have the queued write that the machine accepted with this sequence
   // number, at this value of Machine::starts(). It need not if the write was still queued when the
@@ -92,6 +97,7 @@ class LifeOracle final : public ProcessWatcher {
     Duration opened_at{};     // The first step with that value.
     bool was_listed = false;  // Its own log has named it as a member.
     bool must_repair = false;
+    bool has_asked_for_snapshot = false;
     std::optional<Duration> recovered_since;
     std::optional<Duration> removed_since;
     Duration next_removal_check{};

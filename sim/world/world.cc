@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <variant>
 
 #include "base/check.h"
 #include "sim/machine/cause_ledger.h"
@@ -91,6 +92,8 @@ void World::watch_frame(std::size_t from, std::string_view bytes) {
   if (promise == Promise::vote) wire_oracle_.voted(now(), from, machine.node().core());
   if (swarm_.asks_for_grounds && frame && machine.running())
     read_oracle_->sent(now(), from, network_.frames_sent(), *frame);
+  if (frame && machine.running() && std::holds_alternative<wire::ImageAsk>(frame->body))
+    life_oracle_->asks_for_snapshot(machine);
   if (frame) on_sent.emit(machine, *frame, promise);
   if (strangers_until_ > now()) repeat_as_stranger(bytes);
   if (const auto moment = frame ? moment_of(*frame) : std::nullopt)
@@ -189,7 +192,9 @@ void World::after_step(Machine& machine) {
   standing_.after_step(queue_.now(), machine);
   read_oracle_->after_step(now(), number, machine.node().core());
   upgrades_.after_step(machine);
-  if (discovery_ && !recovery_allowed_) discovery_->check(machine);
+  // A forced recovery gives the cluster another ID.
+  if (discovery_ && (!recovery_allowed_ || !excluded("discovery checks after a forced recovery")))
+    discovery_->check(machine);
   if (!is_of_this_cluster(machine)) return;
   upgrades_.oracle().after_step(now(), machine);
   check_fallen(machine.node().core());

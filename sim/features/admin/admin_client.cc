@@ -20,6 +20,7 @@
 #include "sim/features/admin/probe.h"
 #include "sim/features/admin/statistics_oracle.h"
 #include "sim/features/admin/users.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/committed_log.h"
 
@@ -29,7 +30,6 @@ namespace {
 constexpr Duration kProbeTimeout = seconds(3);
 constexpr std::uint64_t kProbePauseMaxMs = 700;
 constexpr std::uint64_t kOverlapMaxUs = 15'000;
-constexpr LogIndex kNotHeld{UINT64_MAX};
 constexpr std::uint64_t kTransferPauseMaxMs = 12'000;
 // Each is kept until the end of the run.
 constexpr unsigned kBackupsMax = 4;
@@ -54,15 +54,6 @@ class AdminClient::Run {
         writes_(world) {
     world.on_step.listen([this](const Machine& machine) { watch(machine); });
     world.on_request.listen([this](std::size_t, const api::Request& request) { arrive(request); });
-    world.on_sent.listen([this](const Machine& machine, const wire::Frame& frame, Promise) {
-      watch_images(machine, frame);
-    });
-    world.on_open.listen(
-        [this](const Machine& machine) { watched_[machine.number()].log_held_from = kNotHeld; });
-    // An image may have been sent before this client began.
-    for (std::size_t i = 0; i < world.size(); ++i)
-      if (world.machine(i).running() && world.machine(i).node().core().first_index() > LogIndex{1})
-        watched_[i].log_held_from = world.machine(i).node().core().first_index().prev();
     world.part<MembershipWatch>();
     watch_statistics(world);
     world.final_checks.emplace_back([this] { finish(); });
@@ -108,7 +99,7 @@ class AdminClient::Run {
     TimePoint had_leader{};  // The last step that began or ended with one.
     LogIndex readable;
     std::uint64_t openings = 0;  // It grows whenever the node's state has gone back.
-    LogIndex log_held_from = kNotHeld;
+    std::uint64_t start = 0;     // Machine::starts() at its last step.
   };
   struct Sent {
     Probe probe;
@@ -121,23 +112,12 @@ class AdminClient::Run {
     LogIndex snapshot = {};
     Term term = {};
     std::uint64_t openings = 0;
+    bool was_open = false;
   };
-
-  // A node keeps the log behind an image that it has offered, or has prepared and found too old. It
-  // compacts none while it installs one.
-  void watch_images(const Machine& machine, const wire::Frame& frame) {
-    Watched& watched = watched_[machine.number()];
-    if (std::holds_alternative<wire::ImageAsk>(frame.body)) watched.log_held_from = {};
-    const auto* const reply = std::get_if<wire::ImageReply>(&frame.body);
-    if (reply != nullptr && reply->kind == wire::ImageReply::Kind::head)
-      watched.log_held_from = std::min(watched.log_held_from, reply->head.at.index);
-    if (reply != nullptr && reply->text.contains("older than the requested index"))
-      watched.log_held_from =
-          std::min(watched.log_held_from, machine.node().core().first_index().prev());
-  }
 
   void watch(const Machine& machine) {
     Watched& watched = watched_[machine.number()];
+    watched.start = machine.starts();
     const bool has_leader = machine.node().core().leader().has_value();
     if (std::exchange(watched.has_leader, has_leader) || has_leader)
       watched.had_leader = world_.now();
@@ -225,6 +205,7 @@ class AdminClient::Run {
     sent.openings = openings(sent.machine);
     const Machine& machine = world_.machine(sent.machine);
     if (!machine.running()) return;
+    sent.was_open = watched_[sent.machine].start == machine.starts();
     sent.readable = machine.node().newest_hash().index;
     sent.snapshot = machine.node().status().durable;
     sent.term = machine.node().core().term();
@@ -256,7 +237,7 @@ class AdminClient::Run {
       check("audit log is wrong", check_audit(sent, response));
       if (response.status == 401 || response.status == 403) return;
     }
-    check("response breaks the HTTP API", check_envelope(probe, response));
+    check("response breaks the HTTP API", check_envelope(sent, response));
     if (!probe.check) return;
     const Watched& watched = watched_[sent.machine];
     const bool is_same_opening = openings(sent.machine) == sent.openings;
@@ -271,7 +252,7 @@ class AdminClient::Run {
                        .term_before = sent.term,
                        .knew_leader = watched.has_leader || watched.had_leader >= sent.at ||
                                       machine.node().core().leader().has_value(),
-                       .log_held_from = watched.log_held_from}));
+                       .sent = sent.at}));
   }
 
   [[nodiscard]] bool permits(std::size_t machine, const Sent& sent) const {
@@ -286,14 +267,23 @@ class AdminClient::Run {
     return false;
   }
 
+  // Whether the node may have answered 503 before it had looked at the request's permission.
+  [[nodiscard]] bool may_refuse_unseen(const Sent& sent) const {
+    return !sent.was_open || world_.trace().causes().has_lasted(CauseKind::full_password_queue,
+                                                                {sent.machine}, sent.at);
+  }
+
   [[nodiscard]] std::string check_permission(const Sent& sent,
                                              const api::Response& response) const {
     const unsigned status = response.status;
-    if (status == 503 && excluded("permissions of requests that get 503")) return "";
+    if (status == 503 && may_refuse_unseen(sent) &&
+        excluded("permissions of requests that get 503"))
+      return "";
     if (is_forged(sent)) return status == 403 ? "" : "another site's page sent it; expected 403";
     if (!permits(sent.machine, sent))
       return status == 401 ? "" : "the node's users file does not allow it; expected 401";
     if (status == 403) return "it has no foreign origin with credentials";
+    if (status == 503) return "";  // No node has served it.
     const std::string served_by = header_of(response, "X-Rqlite-Served-By");
     bool any_forbids = false;
     for (std::size_t i = 0; i < world_.size(); ++i) {
@@ -325,9 +315,9 @@ class AdminClient::Run {
              .what = request.method + ' ' + request.target.substr(0, request.target.find('?')),
              .allowed = allowed});
     }
-    // A busy node has not checked the password.
-    if (events == expected || (events.empty() && response.status == 503 &&
-                               excluded("audit events of requests that get 503")))
+    if (events == expected ||
+        (events.empty() && response.status == 503 && may_refuse_unseen(sent) &&
+         excluded("audit events of requests that get 503")))
       return "";
     const auto text = [](const std::vector<SimUsers::Audited>& list) {
       std::string out;
@@ -338,9 +328,14 @@ class AdminClient::Run {
     return fmt::format("the audit log has {}, expected {}", text(events), text(expected));
   }
 
-  [[nodiscard]] std::string check_envelope(const Probe& probe,
-                                           const api::Response& response) const {
-    if (response.status == 503 && excluded("administrative requests that get 503")) return "";
+  [[nodiscard]] std::string check_envelope(const Sent& sent, const api::Response& response) const {
+    const Probe& probe = sent.probe;
+    const bool is_stop_reported =
+        probe.request.target == "/health" && world_.machine(sent.machine).stopping();
+    if (response.status == 503 &&
+        (!probe.is_local || is_stop_reported || may_refuse_unseen(sent)) &&
+        excluded("administrative requests that get 503"))
+      return "";
     if (std::ranges::count(probe.statuses, response.status) == 0)
       return fmt::format("expected HTTP {}", fmt::join(probe.statuses, " or "));
     const auto id =

@@ -11,6 +11,7 @@
 
 #include "base/check.h"
 #include "sim/features/admin/probe.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/oracles/sqlite_file.h"
 #include "sql/database.h"
 #include "sql/sandbox/bounded_text.h"
@@ -91,6 +92,14 @@ std::string result_of_sqlite(const std::string& query) {
 
 }  // namespace
 
+// The ledger of causes judges these errors.
+bool is_failed_read(const JsonCheck& body) {
+  const std::string error = body.at("/results/0/error");
+  return (body.at("/error") != "absent" || error == sql::kReadInterrupted ||
+          error == sql::kNoShare) &&
+         excluded("reads that give way to other work");
+}
+
 Probe single_value_probe(const std::string& query, std::function<std::string()> expected) {
   Probe probe{.request = http_request("POST", "/db/query?level=none", query),
               .rule = "query result differs from plain SQLite"};
@@ -98,9 +107,7 @@ Probe single_value_probe(const std::string& query, std::function<std::string()> 
   probe.check = [expected = std::move(expected)](const ProbeOutcome& seen) -> std::string {
     if (seen.response.status != 200) return "";
     JsonCheck body(seen.response.body);
-    const std::string error = body.at("/results/0/error");
-    if (body.at("/error") != "absent" || error == sql::kReadInterrupted || error == sql::kNoShare)
-      return "";
+    if (is_failed_read(body)) return "";
     body.expect("/results/0/error", "absent");
     body.expect("/results/0/values/0/0", expected());
     return body.problem();

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "sim/features/admin/permission_table.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/life/operator_changes.h"
 
 namespace lockstep::sim {
@@ -69,8 +70,8 @@ void JoinOracle::on_refusal(const Machine& leader, const NodeId& to) {
 
 void JoinOracle::on_append(const Machine& leader, const MembershipWatch::Change& change) {
   // A bootstrap and a forced recovery need no permission.
-  if (users_.is_replaced() || change.before.members.empty() ||
-      world_.raft_oracle().allows_recovery())
+  if ((users_.is_replaced() && excluded("joins under the users file of an application test")) ||
+      change.before.members.empty() || world_.raft_oracle().allows_recovery())
     return;
   for (const raft::Member& member : change.after.members) {
     const raft::Member* const earlier = change.before.find(member.id);

@@ -10,7 +10,12 @@
 #include "node/common/settings.h"
 #include "sim/features/admin/membership_watch.h"
 #include "sim/features/admin/probe.h"
+#include "sim/features/storage/storage_watch.h"
+#include "sim/machine/cause_ledger.h"
+#include "sim/machine/util/excluded.h"
+#include "sim/oracles/life_oracle.h"
 #include "sql/statistics/statistics.h"
+#include "wire/page_entry.h"
 
 namespace lockstep::sim {
 namespace {
@@ -21,19 +26,60 @@ Probe leader_probe(const char* method, const std::string& path, std::string body
           .statuses = {status, 500}};
 }
 
-// The lowest index that a snapshot must have if it was requested in the probe.
+// Whether a transaction of several entries may be unfinished at this committed index. An entry of a
+// later term discards such a transaction.
+bool is_inside_transaction(const World& world, LogIndex index) {
+  const auto& committed = world.raft_oracle().committed();
+  const Term term = committed[index.value - 1].term;
+  for (; index > LogIndex{} && committed[index.value - 1].term == term; index = index.prev()) {
+    const raft::Entry* const entry = world.wire_oracle().entry(index, term);
+    if (entry == nullptr) return true;
+    if (entry->kind == raft::EntryKind::pages)
+      return !wire::decode_page_entry(entry->payload.view()).value().header.commits;
+  }
+  return false;
+}
+
+// A snapshot must have every entry that was applied before its request, also those without a write.
+// It cannot end inside a transaction.
 LogIndex snapshot_due(const ProbeOutcome& seen) {
-  // A snapshot cannot end inside a transaction of several entries.
-  const auto& committed = seen.world.raft_oracle().committed();
-  LogIndex last = std::min(seen.readable_before, LogIndex{committed.size()});
-  while (last > seen.snapshot_before &&
-         seen.world.write_oracle().writes(last, committed[last.value - 1].term).empty())
-    last = last.prev();
+  LogIndex last =
+      std::min(seen.readable_before, LogIndex{seen.world.raft_oracle().committed().size()});
+  while (last > seen.snapshot_before && is_inside_transaction(seen.world, last)) last = last.prev();
   return last;
 }
 
+std::string check_snapshot_failure(const ProbeOutcome& seen) {
+  const CausePlace place{seen.machine.number()};
+  const bool has_cause =
+      seen.world.life_oracle().may_install_snapshot(seen.machine) ||
+      seen.world.trace().causes().has_lasted(CauseKind::full_disk, place, seen.sent);
+  return has_cause && excluded("snapshots that fail on a full disk or during an installation")
+             ? ""
+             : "its disk has had room, and it has asked for no other node's snapshot";
+}
+
+std::string check_trailing_logs(const ProbeOutcome& seen, LogIndex due, std::uint64_t trailing) {
+  const LogIndex first = seen.machine.node().core().first_index();
+  if (first.value + trailing > due.value) return "";
+  const LogOracle* const log = seen.world.part<StorageWatch>().log_oracle();
+  // The log keeps what the archive lacks, and only the node knows how much that is. Scenarios have
+  // no LogOracle either.
+  if (log == nullptr && excluded("trailing_logs with an archive")) return "";
+  // A node compacts nothing while it installs a snapshot.
+  const LogIndex retained = seen.world.life_oracle().may_install_snapshot(seen.machine)
+                                ? LogIndex{}
+                                : log->retained(seen.machine.number()).value_or(due);
+  if (first.value + trailing > retained.value && excluded("logs retained for a snapshot transfer"))
+    return "";
+  return fmt::format("the log begins at index {}, although the snapshot is at index {} or later",
+                     first.value, due.value);
+}
+
 std::string check_snapshot(const ProbeOutcome& seen, std::optional<std::uint64_t> trailing_logs) {
-  if (seen.response.status >= 500) return "";
+  // The oracles do not follow a node that has founded another cluster.
+  if (seen.response.status == 503 || !seen.world.is_of_this_cluster(seen.machine)) return "";
+  if (seen.response.status == 500) return check_snapshot_failure(seen);
   const LogIndex snapshot = seen.machine.node().status().durable;
   const LogIndex due = snapshot_due(seen);
   if (snapshot < due)
@@ -41,13 +87,7 @@ std::string check_snapshot(const ProbeOutcome& seen, std::optional<std::uint64_t
                        snapshot.value, due.value);
   if (seen.response.status == 200 && snapshot == seen.snapshot_before)
     return fmt::format("the snapshot is still at index {}; expected HTTP 204", snapshot.value);
-  // The log keeps what the archive lacks, and only the node knows how much that is.
-  if (!trailing_logs || (seen.world.swarm().archives && excluded("trailing_logs with an archive")))
-    return "";
-  const LogIndex first = seen.machine.node().core().first_index();
-  if (first.value + *trailing_logs > std::min(due, seen.log_held_from).value) return "";
-  return fmt::format("the log begins at index {}, although the snapshot is at index {} or later",
-                     first.value, due.value);
+  return trailing_logs ? check_trailing_logs(seen, due, *trailing_logs) : "";
 }
 
 // The setting must have been committed with this value, by an entry that changes nothing else.
@@ -124,6 +164,7 @@ Probe draw_snapshot_probe(Rng& rng, const World& world) {
   const std::string query = trailing_logs ? fmt::format("?trailing_logs={}", *trailing_logs) : "";
   return {.request = http_request("POST", "/snapshot" + query),
           .statuses = {200, 204, 500},
+          .is_local = true,
           .check = [trailing_logs](const ProbeOutcome& seen) {
             return check_snapshot(seen, trailing_logs);
           }};

@@ -38,8 +38,7 @@ struct ProbeOutcome {
   LogIndex snapshot_before;  // It is 0 in the same case.
   Term term_before;
   bool knew_leader = false;  // At any moment since the request was sent.
-  // The node may keep its log from this index on, because it sends or fetches a snapshot.
-  LogIndex log_held_from;
+  TimePoint sent;
 
   // Also what the node has committed in this step.
   [[nodiscard]] LogIndex committed_now() const {
@@ -50,8 +49,10 @@ struct ProbeOutcome {
 
 struct Probe {
   api::Request request;
-  // Besides these, any request may get 503, and 401 or 403 as the users file has it.
+  // Besides these, a request may get 503, and 401 or 403 as the users file has it.
   std::vector<unsigned> statuses = {200};
+  // The node answers it alone and without its database, so it must do so while it is open.
+  bool is_local = false;
   // It is refused for its query string or its path, which come before the permission.
   bool is_misaddressed = false;
   bool is_hrana = false;
@@ -62,6 +63,8 @@ struct Probe {
   std::function<std::optional<Probe>(const api::Response&, const ProbeSender&)> follow_up = nullptr;
 };
 
+// Whether the response to a query has one of the errors that any read may get.
+bool is_failed_read(const JsonCheck& body);
 // A query at the level none, whose only value must be what `expected` returns.
 Probe single_value_probe(const std::string& query, std::function<std::string()> expected);
 

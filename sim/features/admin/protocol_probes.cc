@@ -4,6 +4,7 @@
 
 #include <array>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "api/http/cross_site.h"
@@ -99,8 +100,13 @@ constexpr auto kBadStatements = std::to_array<const char*>({
 });
 
 Probe fixed_probe(const FixedResponse& fixed) {
+  const std::string_view target = fixed.target;
+  // These may go to the leader or to the database before they are refused.
+  const bool is_passed_on = fixed.status == 400 || target.starts_with("/statements") ||
+                            target.starts_with("/db/sql") || target.starts_with("/db/backup");
   return {.request = http_request(fixed.method, fixed.target, fixed.body),
           .statuses = {fixed.status},
+          .is_local = !is_passed_on,
           .check = [&fixed](const ProbeOutcome& seen) -> std::string {
             if (seen.response.status != fixed.status) return "";
             if (*fixed.header == '\0')
@@ -149,6 +155,7 @@ Probe bad_header_probe(Rng& rng) {
 Probe preflight_probe(World& world) {
   const bool has_cors = users_of(world) != nullptr && !users_of(world)->allowed_origin().empty();
   return {.request = http_request("OPTIONS", "/remove"),
+          .is_local = true,
           .check = [has_cors](const ProbeOutcome& seen) -> std::string {
             const std::string methods = header_of(seen.response, "Access-Control-Allow-Methods");
             const bool is_right =
@@ -190,7 +197,7 @@ Probe draw_protocol_probe(Rng& rng, World& world) {
   switch (rng.below(14)) {
     case 0: {
       Probe probe = fixed_probe(kMisaddressed[rng.below(kMisaddressed.size())]);
-      probe.is_misaddressed = true;
+      probe.is_misaddressed = probe.is_local = true;
       return probe;
     }
     case 1:

@@ -32,6 +32,7 @@ Probe json_page_probe(Rng& rng, std::string target, PageCheck check) {
   const bool pretty = rng.chance(1, 4) && !target.contains("key=");
   if (pretty) target += target.contains('?') ? "&pretty" : "?pretty=false";
   return {.request = http_request("GET", std::move(target)),
+          .is_local = true,
           .rule = "status page is wrong",
           .check = [pretty, check = std::move(check)](const ProbeOutcome& seen) {
             if (seen.response.status != 200) return std::string();
@@ -48,6 +49,7 @@ Probe json_page_probe(Rng& rng, std::string target, PageCheck check) {
 Probe forwarded_page_probe(Rng& rng, const std::string& target, PageCheck check) {
   Probe probe = json_page_probe(rng, target + "timeout=2s", std::move(check));
   probe.statuses = {200, 500};
+  probe.is_local = false;
   return probe;
 }
 
@@ -166,7 +168,9 @@ Probe hash_probe(Rng& rng, const World& world) {
         page.require(at <= seen.committed_now(), "the index is not committed");
         if (at > LogIndex{} && page.problem().empty()) seen.backups.add_hash(at, page.at("/hash"));
       });
+  if (index == 0) return probe;
   probe.statuses = {200, 404};
+  probe.is_local = false;
   return probe;
 }
 
@@ -239,6 +243,7 @@ Probe readiness_probe(Rng& rng) {
                        seen.committed_before.value, node.applied().value);
   };
   return {.request = http_request("GET", "/readyz" + query),
+          .is_local = query == "?noleader",
           .rule = "status page is wrong",
           .check = check};
 }
@@ -258,8 +263,11 @@ Probe draw_status_probe(Rng& rng, World& world) {
       return forwarded_page_probe(rng, "/status?leader&", check_leader_status);
     case 3:
       return nodes_probe(rng);
-    case 4:
-      return json_page_probe(rng, "/leader", check_leader_page);
+    case 4: {
+      Probe probe = json_page_probe(rng, "/leader", check_leader_page);
+      probe.is_local = false;
+      return probe;
+    }
     case 5:
       return forwarded_page_probe(rng, "/replication?", check_replication);
     case 6:
@@ -272,6 +280,7 @@ Probe draw_status_probe(Rng& rng, World& world) {
       return statements_probe(rng);
     case 10:
       return {.request = http_request("GET", "/metrics"),
+              .is_local = true,
               .rule = "status page is wrong",
               .check = check_metrics};
     case 11:

@@ -12,7 +12,7 @@
 
 #include "base/base64.h"
 #include "sim/features/admin/probe.h"
-#include "sql/database.h"
+#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim {
 namespace {
@@ -157,10 +157,10 @@ std::string check_values(const ProbeOutcome& seen, const std::vector<DrawnValue>
                          OutputForm form) {
   if (seen.response.status != 200) return "";
   JsonCheck body(seen.response.body);
-  // The table is created by the client's first write. The other errors are those of any read.
-  const std::string error = body.at("/results/0/error");
-  if (body.at("/error") != "absent" || error == "no such table: probes" ||
-      error == sql::kReadInterrupted || error == sql::kNoShare)
+  if (is_failed_read(body)) return "";
+  // The table is created by the first of the client's writes that commits.
+  if (body.at("/results/0/error") == "no such table: probes" &&
+      excluded("value probes before their table exists"))
     return "";
   body.expect("/results/0/error", "absent");
   if (!form.timings) body.expect("/time", "absent");

@@ -44,6 +44,7 @@ bool StorageWatch::may_copy_disk(std::size_t machine) const {
 }
 
 void StorageWatch::opened(Machine& machine) {
+  if (log_) log_->opened(machine.number());
   const World::Damage damage = world_.damage(machine.number());
   // A power loss undoes a repair that was interrupted before its sync, and the node repairs again.
   if (!world_.is_of_this_cluster(machine) ||
@@ -60,11 +61,10 @@ void StorageWatch::after_step(Machine& machine) {
 }
 
 void StorageWatch::sent(Machine& machine, const wire::Frame& frame, Promise promise) {
-  if (log_ && std::holds_alternative<wire::ImageReply>(frame.body))
-    log_->transfers_snapshot(machine.number());
+  if (log_) log_->sent(machine.number(), frame);
   if (log_ && std::holds_alternative<wire::ImageAsk>(frame.body))
     for (std::size_t i = 0; i < world_.size(); ++i)
-      if (world_.machine(i).name() == frame.to.value) log_->transfers_snapshot(i);
+      if (world_.machine(i).name() == frame.to.value) log_->is_asked_for_snapshot(i);
   const auto* message = std::get_if<raft::Message>(&frame.body);
   if (message == nullptr || !machine.running()) return;
   const auto* reply = std::get_if<raft::AppendReply>(&message->body);

@@ -163,7 +163,7 @@ Result<bool> Checkpointer::pass(Hold hold, GateHold& gate) {
   const std::uint64_t frames = fixed.state.wal_frames;
   if (frames == 0) {
     if (hold == Hold::until_copying) gate.release();
-    TRY(make_durable(fixed.state));
+    if (!LOCKSTEP_BUG(snapshot_needs_wal_frames)) TRY(make_durable(fixed.state));
     return true;
   }
   std::uint64_t backfilled = 0;
