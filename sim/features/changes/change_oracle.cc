@@ -96,7 +96,8 @@ void ChangeOracle::refused(TimePoint now, std::uint64_t since, std::string_view 
         fmt::format("since={} was refused although it is retained: {}", since, body));
   if (since != position_) return;
   // Age removes commits that a consumer still needs, but none that the webhook needs.
-  if (webhook_.retention_ms == 0) judge_gap(now, gaps_.note_removal(floor - 1), body);
+  if (webhook_.retention_ms == 0 || !excluded("changes that expire before a consumer reads them"))
+    judge_gap(now, gaps_.note_removal(floor - 1), body);
   skip_to(floor, 0);
 }
 

@@ -95,7 +95,8 @@ void World::check_opening(Machine& machine, const Status& started) {
                            excluded("repairs after injected corruption");
     // The small disk drill checks that a node which says so raises no alarm.
     const bool overwrites = machine.disk().space()->total_bytes < SimDisk::kUnbounded &&
-                            machine.why_repairing().starts_with("a snapshot is overwriting");
+                            machine.why_repairing().starts_with("a snapshot is overwriting") &&
+                            excluded("databases that a snapshot overwrites on a small disk");
     if (!explained && !overwrites) {
       violations_.report(queue_.now(), "repair started without a fault",
                          machine.name() + ": " + machine.why_repairing());
