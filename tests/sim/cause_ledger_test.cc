@@ -5,12 +5,16 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "sim/clients/requests.h"
 #include "sim/features/causes/error_judge.h"
+#include "sim/features/causes/limit_watch.h"
 #include "sim/features/causes/response_errors.h"
+#include "sim/features/causes/setting_causes.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/machine/util/exclusion_counts.h"
 #include "tests/sim/support/drama.h"
@@ -72,6 +76,43 @@ TEST(ResponseErrors, errors_of_sql_and_quoted_errors_need_no_cause) {
   EXPECT_TRUE(kinds_in(200, R"({"values":[["{\"error\":\"disk is full\"}"]]})").empty());
 }
 
+TEST(Timeouts, a_clients_timeout_needs_rivals_unless_a_lone_write_can_take_that_long) {
+  Swarm swarm = calm_swarm();
+  const auto cause = [&swarm](const Wait& wait) {
+    return cause_in_timeouts(swarm, "queue wait timeout", wait);
+  };
+  Wait wait{.of_request = seconds(1), .timeout = seconds(1), .is_queued = true};
+  EXPECT_EQ(cause(wait), std::nullopt);
+  wait.had_rivals = true;
+  EXPECT_EQ(cause(wait), CauseKind::busy_writer);
+  wait.had_rivals = false;
+  swarm.write_queue.timeout = milliseconds(900);
+  EXPECT_EQ(cause(wait), CauseKind::short_timeout);
+  wait.of_request = milliseconds(500);
+  EXPECT_EQ(cause(wait), std::nullopt);
+}
+
+using CountedLimits = Drama;
+
+TEST_F(CountedLimits, a_small_limit_explains_an_error_only_if_the_clients_have_reached_it) {
+  constexpr std::string_view kRefusal = "too many reads are waiting";
+  Swarm swarm = calm_swarm();
+  swarm.node.pending_reads_max = 2;
+  begin(swarm, 1);
+  world->run_for(seconds(20));
+  auto& limits = world->part<LimitWatch>();
+  const api::Request read = http_request("POST", "/db/query", R"(["SELECT 1"])");
+  const TimePoint began = world->now();
+  limits.arrive(read, {});
+  limits.arrive(read, {});
+  EXPECT_FALSE(limits.explains(kRefusal, began));
+  limits.respond(limits.arrive(read, {}), {.is_success = true});
+  world->run_for(seconds(1));
+  EXPECT_TRUE(limits.explains(kRefusal, began));
+  EXPECT_FALSE(limits.explains("too many writes are waiting", began));
+  EXPECT_FALSE(limits.explains(kRefusal, world->now()));
+}
+
 TEST(Allowances, a_call_at_run_time_counts_as_a_use) {
   const auto names = exclusion_names();
   const auto row = std::ranges::find(names, "damaged archives") - names.begin();
@@ -115,7 +156,7 @@ TEST_F(JudgedErrors, an_objection_is_counted_and_traced_but_does_not_fail_the_ru
   EXPECT_FALSE(has_cause(ErrorKind::unavailable, follower));
   world->trace().set_sink(nullptr);
   EXPECT_EQ(count(ErrorKind::unavailable).objections, 1U);
-  EXPECT_TRUE(traced.contains("the text") && traced.contains("node down n1")) << traced;
+  EXPECT_TRUE(traced.contains("the text") && traced.contains("node down n3")) << traced;
   EXPECT_EQ(violation(), "");
 }
 

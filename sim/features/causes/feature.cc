@@ -5,6 +5,8 @@
 
 #include "sim/features/causes/error_judge.h"
 #include "sim/features/causes/lasting_causes.h"
+#include "sim/features/causes/limit_watch.h"
+#include "sim/features/causes/message_watch.h"
 #include "sim/features/causes/request_watch.h"
 #include "sim/features/causes/setting_causes.h"
 #include "sim/features/features.h"
@@ -19,7 +21,11 @@ namespace {
 // With the log of production, a node needs a snapshot only after another cause. It abandons its
 // requests to install one, a moment before it reopens its database.
 void watch_short_log(World& world) {
-  if (world.swarm().node.log_keep_entries >= node::NodeOptions().log_keep_entries) return;
+  const node::NodeOptions production;
+  const node::NodeOptions& own = world.swarm().node;
+  if (own.log_keep_entries >= production.log_keep_entries &&
+      own.held_log_bytes_min >= production.held_log_bytes_min)
+    return;
   CauseLedger& ledger = world.trace().causes();
   world.on_sent.listen([&ledger](const Machine& machine, const wire::Frame& frame, Promise) {
     if (std::holds_alternative<wire::ImageAsk>(frame.body))
@@ -35,9 +41,12 @@ void watch_causes(World& world) {
   };
   if (!world.swarm().keeps_history) return;
   set_delay_thresholds(world.swarm(), world.trace().causes());
-  world.on_step.listen([&lasting = world.part<LastingCauses>()](const Machine& machine) {
+  world.on_step.listen([&lasting = world.part<LastingCauses>(),
+                        &limits = world.part<LimitWatch>()](const Machine& machine) {
     lasting.after_step(machine);
+    limits.after_step(machine);
   });
+  world.part<MessageWatch>();
   world.clients().watch_arrival = [&watch = world.part<RequestWatch>()](
                                       std::size_t node, const api::Request& request) {
     return watch.arrive(node, request);

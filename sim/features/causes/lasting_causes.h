@@ -24,15 +24,21 @@ class LastingCauses {
   // Brings the ledger up to date.
   void look();
   [[nodiscard]] bool has_led_since(std::size_t node, TimePoint time) const;
+  // Whether an outage of the node, or with nullopt of any node, has lasted until `time`.
+  [[nodiscard]] bool was_disturbed(std::optional<std::size_t> node, TimePoint time) const;
+  // Whether the node's disk may have been full when the node last measured its free space.
+  [[nodiscard]] bool may_see_full_disk(std::size_t node) const;
 
  private:
   [[nodiscard]] bool has_unusual_members() const;
-  // Whether an outage of the node, or with nullopt of any node, has lasted until `time`.
-  [[nodiscard]] bool was_disturbed(std::optional<std::size_t> node, TimePoint time) const;
+  void prolong_election();
+  void prolong_old_free_space();
 
   World& world_;
   CauseLedger& ledger_;
   std::vector<std::optional<TimePoint>> led_at_;  // By node: its latest step as a leader.
+  std::vector<Term> terms_;                       // By node: its term at its latest step.
+  TimePoint had_leader_at_;                       // In the newest term, at a periodic look.
   TimePoint next_look_;
   LogIndex committed_;  // At the previous periodic look.
 };

@@ -1,10 +1,12 @@
 #include "sim/features/causes/request_watch.h"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "base/duration.h"
 #include "base/hash.h"
 #include "sim/features/causes/response_errors.h"
 #include "sim/features/causes/setting_causes.h"
@@ -22,13 +24,17 @@ std::string_view header_value(const api::Headers& headers, std::string_view name
   return found == headers.end() ? std::string_view() : found->second;
 }
 
-std::optional<CauseKind> cause_of_operator(std::string_view path, const api::Request& request) {
-  if (request.method == "DELETE" && path == "/remove") return CauseKind::membership_change;
-  if (request.method == "DELETE" && path.starts_with("/statements/"))
-    return CauseKind::cancellation;
-  if (request.method != "POST") return std::nullopt;
-  if (path == "/leader") return CauseKind::leadership_transfer;
-  if (path == "/db/load" || path == "/boot") return CauseKind::load;
+std::string_view path_of_target(std::string_view target) {
+  return target.substr(0, target.find('?'));
+}
+
+std::optional<Duration> timeout_in_target(std::string_view target) {
+  for (const std::string_view name : {"?timeout=", "&timeout="}) {
+    const std::size_t at = target.find(name);
+    if (at == std::string_view::npos) continue;
+    const std::string_view rest = target.substr(at + name.size());
+    if (const auto timeout = parse_duration(rest.substr(0, rest.find('&')))) return *timeout;
+  }
   return std::nullopt;
 }
 
@@ -43,6 +49,10 @@ NodeSet first_hops(const World& world, std::size_t node) {
   return nodes;
 }
 
+bool has_ended(const std::shared_ptr<const sql::Demand>& demand) {
+  return demand != nullptr && demand->has_ended();
+}
+
 // A stored response has no baton, so the stream has lost its TEMP objects.
 bool is_bare_replay(const api::Response& response) {
   return response.body.starts_with(R"({"baton":null)") &&
@@ -51,21 +61,42 @@ bool is_bare_replay(const api::Response& response) {
 
 }  // namespace
 
-RequestWatch::RequestWatch(World& world) : world_(world), judge_(world.part<ErrorJudge>()) {}
+std::optional<CauseKind> cause_of_operator(std::string_view method, std::string_view target) {
+  const std::string_view path = path_of_target(target);
+  if (method == "DELETE" && path == "/remove") return CauseKind::membership_change;
+  if (method == "DELETE" && path.starts_with("/statements/")) return CauseKind::cancellation;
+  if (method != "POST") return std::nullopt;
+  if (path == "/leader") return CauseKind::leadership_transfer;
+  if (path == "/db/load" || path == "/boot") return CauseKind::load;
+  return std::nullopt;
+}
+
+RequestWatch::RequestWatch(World& world)
+    : world_(world), judge_(world.part<ErrorJudge>()), limits_(world.part<LimitWatch>()) {}
 
 ClientLink::Witness RequestWatch::arrive(std::size_t node, const api::Request& request) {
-  const std::string_view path =
-      std::string_view(request.target).substr(0, request.target.find('?'));
+  const std::string_view path = path_of_target(request.target);
   const bool is_hrana = path == "/v2/pipeline" || path == "/v3/pipeline" || path == "/v3/cursor";
   if (!is_hrana && path != "/db/execute" && path != "/db/query" && path != "/db/request")
-    return watch_operator(path, request);
+    return watch_operator(node, request);
   forget_old_uses();
   const std::string_view key = header_value(request.headers, "idempotency-key");
+  const std::string_view baton = is_hrana ? string_member(request.body, kBatonOpening) : "";
+  const bool follows_transaction = limits_.transactions() > 0;
+  const Sender sender{hash64(header_value(request.headers, "authorization")), node};
   Arrival arrival{.time = world_.now(),
-                  .stream = stream_of(is_hrana ? string_member(request.body, kBatonOpening) : ""),
+                  .stream = stream_of(baton),
                   .key = key.empty() ? nullptr : spend(keys_[hash64(key)]),
                   .demand = request.demand,
+                  .sender = sender,
+                  .may_be_other_user = may_be_other_user(baton, sender),
+                  .id = limits_.arrive(request, {node, is_hrana, !key.empty(), baton}),
+                  .timeout = timeout_in_target(request.target),
+                  .committed = world_.raft_oracle().committed().size(),
+                  .follows_transaction = follows_transaction,
+                  .is_queued = is_queued_write(request.target),
                   .is_hrana = is_hrana,
+                  .continues_transaction = baton.starts_with('t'),
                   .closes_stream = !key.empty() && request.body.contains(R"("type":"close")")};
   for (Past* const past : {arrival.stream.get(), arrival.key.get()}) {
     if (past == nullptr) continue;
@@ -78,24 +109,32 @@ ClientLink::Witness RequestWatch::arrive(std::size_t node, const api::Request& r
 }
 
 // The operation may take effect at any time between the request and its response.
-ClientLink::Witness RequestWatch::watch_operator(std::string_view path,
-                                                 const api::Request& request) {
+ClientLink::Witness RequestWatch::watch_operator(std::size_t node, const api::Request& request) {
   CauseLedger& ledger = world_.trace().causes();
   // While there are preferred leaders, a leader hands over whenever one of them is ready.
-  if (path == "/settings" && request.body.contains(R"("preferred_leaders":[")"))
+  const bool is_setting = path_of_target(request.target) == "/settings";
+  if (is_setting && request.body.contains(R"("preferred_leaders":[")"))
     ledger.begin(CauseKind::leadership_transfer);
-  if (path == "/settings" && request.body.contains(R"("preferred_leaders":[])"))
-    return [&ledger](const api::Response& response) {
-      if (response.status == 200) ledger.end(CauseKind::leadership_transfer);
-    };
-  const std::optional<CauseKind> found = cause_of_operator(path, request);
-  if (!found) return nullptr;
-  ledger.note(*found);
-  return [&ledger, cause = *found](const api::Response&) { ledger.note(cause); };
+  const bool ends_preference = is_setting && request.body.contains(R"("preferred_leaders":[])");
+  const std::optional<CauseKind> cause = cause_of_operator(request.method, request.target);
+  if (cause) ledger.note(*cause);
+  return [this, &ledger, ends_preference, cause, demand = request.demand,
+          id = limits_.arrive(request, {.node = node})](const api::Response& response) {
+    if (ends_preference && response.status == 200) ledger.end(CauseKind::leadership_transfer);
+    if (cause) ledger.note(*cause);
+    limits_.respond(id, {.is_success = response.status < 500 && !has_ended(demand)});
+  };
 }
 
 std::shared_ptr<RequestWatch::Past> RequestWatch::new_past() const {
   return std::make_shared<Past>(Past{.since = world_.now(), .last_arrival = world_.now()});
+}
+
+// The nodes' users files can differ, so one login can be two users.
+bool RequestWatch::may_be_other_user(std::string_view baton, Sender sender) const {
+  if (!world_.swarm().admin.users || baton.empty()) return false;
+  const auto found = batons_.find(hash64(baton));
+  return found != batons_.end() && found->second.recipient != sender;
 }
 
 // A baton that no response has carried is one that a client has made up. It counts as a repeat.
@@ -119,30 +158,52 @@ std::shared_ptr<RequestWatch::Past> RequestWatch::spend(Use& use) const {
 
 void RequestWatch::respond(const Arrival& arrival, const api::Response& response) {
   Past& stream = *arrival.stream;
-  if (arrival.demand != nullptr && arrival.demand->has_ended())
-    stream.causes[CauseKind::client_gone] = world_.now();
-  const std::vector<ResponseError> errors = errors_in(response);
+  const bool is_client_gone = has_ended(arrival.demand);
+  if (is_client_gone) stream.causes[CauseKind::client_gone] = world_.now();
+  std::vector<ResponseError> errors = errors_in(response);
+  if (arrival.is_hrana && !arrival.closes_stream && is_bare_replay(response))
+    errors.push_back({ErrorKind::lost_stream, "a stored response has no baton"});
   for (const auto& [kind, message] : errors) judge(arrival, kind, message);
-  if (!arrival.is_hrana) return;
-  if (!arrival.closes_stream && is_bare_replay(response))
-    judge(arrival, ErrorKind::lost_stream, "a stored response has no baton");
-  const std::string_view baton = string_member(response.body, kBatonOpening);
+  const std::string_view baton =
+      arrival.is_hrana ? string_member(response.body, kBatonOpening) : "";
+  // A response names a reason if its stream was lost, even if no statement has failed.
+  const bool is_success = errors.empty() && response.status == 200 && !is_client_gone &&
+                          header_value(response.headers, "X-Lockstep-Reason").empty();
+  limits_.respond(arrival.id,
+                  {.is_success = is_success,
+                   .is_refusal = errors.size() == 1 && errors.front().kind == ErrorKind::overload,
+                   .baton = baton});
   if (baton.empty()) return;
   // The leader may have served the request, and then owns the stream.
   if (const auto leader = world_.leader()) stream.nodes.set(*leader);
-  // A transaction may learn of a cause many requests later, and a failed one repeats its error.
-  const bool is_in_transaction = baton.starts_with('t');
-  if (!is_in_transaction && errors.empty()) stream.since = std::max(stream.since, arrival.time);
-  batons_.try_emplace(hash64(baton), Use{.past = arrival.stream});
+  // A transaction may learn of a cause many requests later, and a failed one repeats its error. Its
+  // ROLLBACK succeeds even if the stream has been closed.
+  if (!arrival.continues_transaction && errors.empty())
+    stream.since = std::max(stream.since, arrival.time);
+  batons_.try_emplace(hash64(baton), Use{.past = arrival.stream, .recipient = arrival.sender});
 }
 
 void RequestWatch::judge(const Arrival& arrival, ErrorKind kind, std::string_view message) {
-  for (const CauseKind cause : causes_in_settings(world_, message, world_.now() - arrival.time))
-    arrival.stream->causes[cause] = world_.now();
-  SeenError error{.kind = kind, .text = message, .since = arrival.time};
-  for (const Past* const past : {arrival.stream.get(), arrival.key.get()}) {
-    if (past == nullptr) continue;
-    error.since = std::min(error.since, past->since);
+  const TimePoint now = world_.now();
+  const std::array pasts = {arrival.stream.get(),
+                            arrival.key ? arrival.key.get() : arrival.stream.get()};
+  SeenError error{.kind = kind,
+                  .text = message,
+                  .since = std::min({arrival.time, pasts[0]->since, pasts[1]->since})};
+  const Wait wait{.of_request = now - arrival.time,
+                  .of_transaction = now - error.since,
+                  .timeout = arrival.timeout,
+                  .is_queued = arrival.is_queued,
+                  .had_rivals = arrival.follows_transaction ||
+                                limits_.transactions() > (arrival.is_hrana ? 1 : 0) ||
+                                world_.raft_oracle().committed().size() > arrival.committed};
+  if (const auto cause = cause_in_timeouts(world_.swarm(), message, wait))
+    arrival.stream->causes[*cause] = now;
+  if (limits_.explains(message, error.since)) arrival.stream->causes[CauseKind::small_limit] = now;
+  // To the node, another user's baton is one that the client has made up.
+  if (arrival.may_be_other_user && message.contains("another user's"))
+    error.own_causes.add(CauseKind::repeated_request);
+  for (const Past* const past : pasts) {
     error.nodes |= past->nodes;
     for (const auto& [cause, time] : past->causes)
       if (time >= std::min(past->since, arrival.time)) error.own_causes.add(cause);

@@ -27,7 +27,10 @@ constexpr auto kKindOfPhrase = std::to_array<KindOfText>({
     {"the write queue is full", ErrorKind::overload},
     {"the WAL is full", ErrorKind::overload},
     {"stored by all streams", ErrorKind::overload},
+    {"too many password", ErrorKind::overload},
     {"read interrupted", ErrorKind::interrupted},
+    {"the request was interrupted", ErrorKind::interrupted},
+    {"the read was cancelled", ErrorKind::interrupted},
 });
 
 constexpr auto kKindOfCode = std::to_array<KindOfText>({
@@ -69,6 +72,8 @@ std::string_view string_member(std::string_view json, std::string_view opening) 
 std::vector<ResponseError> errors_in(const api::Response& response) {
   std::vector<ResponseError> errors;
   const auto add = [&](std::string_view code, std::string_view message) {
+    // An error of Hrana repeats its message in the member `error`, without the code.
+    if (std::ranges::count(errors, message, &ResponseError::message) > 0) return;
     const std::optional<ErrorKind> kind = kind_of_error(response.status, code, message);
     if (kind && std::ranges::count(errors, *kind, &ResponseError::kind) == 0)
       errors.push_back({.kind = *kind, .message = message});

@@ -2,11 +2,8 @@
 
 #include <algorithm>
 #include <array>
-#include <cstdint>
-#include <optional>
-#include <utility>
 
-#include "sim/world/world.h"
+#include "sim/world/swarm.h"
 
 namespace lockstep::sim {
 namespace {
@@ -17,85 +14,108 @@ constexpr int kDelaysInRow = 4;
 struct TunableCause {
   std::string_view phrase;
   std::string_view tunable;
+  Duration Wait::* measure = &Wait::of_request;
 };
 
 constexpr auto kShortTimeouts = std::to_array<TunableCause>({
     {"timed out waiting for the leader's response", "step_timeout"},
+    {"timed out waiting for the leader's response", "stream_read_index_timeout"},
+    {"lost contact with the leader", "step_timeout"},
+    {"previous statement is still running", "step_timeout"},
+    {"a later step has overtaken it", "step_timeout"},
+    {"a stored response has no baton", "step_timeout"},
+    {"a stored response has no baton", "hrana_owner_timeout"},
+    {"could not look up the Idempotency-Key", "step_timeout"},
     {"does not respond", "hrana_owner_timeout"},
     {"has not applied its log in time", "stream_read_apply_timeout"},
     {"was not applied before the timeout", "read_apply_timeout"},
     {"was not applied before the timeout", "request_read_timeout"},
+    {"out of contact with the leader", "stream_owner_silence_max", &Wait::of_transaction},
+    {"lost contact with the leader", "stream_owner_silence_max", &Wait::of_transaction},
+    {"client has disconnected", "forward_sender_timeout"},
+    {"client disconnected", "forward_sender_timeout"},
 });
-
-std::optional<std::int64_t> varied_value(const Swarm& swarm, std::string_view tunable) {
-  const auto found = swarm.tunables.find(tunable);
-  return found == swarm.tunables.end() ? std::nullopt : std::optional(found->second);
-}
 
 // A node's clock may run fast by Swarm::drift_ppm_max, which is at most 5 %.
 bool may_reach(Duration length, Duration timeout) {
-  return length + length / 16 >= timeout;
+  return timeout > Duration::zero() && length + length / 16 >= timeout;
 }
 
-bool has_short_timeout(World& world, std::string_view message, Duration waited) {
+bool has_short_tunable(const Swarm& swarm, std::string_view message, const Wait& wait) {
   return std::ranges::any_of(kShortTimeouts, [&](const TunableCause& row) {
-    const auto timeout = varied_value(world.swarm(), row.tunable);
-    return timeout && message.contains(row.phrase) && may_reach(waited, Duration(*timeout));
+    const auto timeout = varied_value(swarm, row.tunable);
+    return timeout && (message.contains(row.phrase) || may_hide_reason(swarm, message)) &&
+           may_reach(wait.*row.measure, Duration(*timeout));
   });
 }
 
-// The simulator cannot tell how much of a limit is in use. Even the number of requests in progress
-// is no bound, because a node's queues also hold its own requests and those that have timed out.
-bool has_small_limit(World& world, std::string_view message) {
-  static const node::NodeOptions kProduction;
-  const node::NodeOptions& own = world.node_limits();
-  const node::StreamOptions& streams = own.streams;
-  const api::WriteQueue::Options& queue = world.swarm().write_queue;
-  const auto varies = [&world](std::string_view tunable) {
-    return world.swarm().tunables.contains(tunable);
+// These limits roll a transaction back. That closes its stream too, if the stream has TEMP objects.
+bool has_reached_time_limit(const Swarm& swarm, std::string_view message, Duration age) {
+  const auto explains = [&](std::string_view flag, Duration limit) {
+    return (message.contains(flag) || may_hide_reason(swarm, message)) && may_reach(age, limit);
   };
-  const auto is_small = std::to_array<std::pair<std::string_view, bool>>({
-      {"too many reads are waiting", own.pending_reads_max < kProduction.pending_reads_max ||
-                                         varies("read_index_queue") ||
-                                         varies("read_index_remote_queue")},
-      {"too many writes are waiting", own.pending_bytes_max < kProduction.pending_bytes_max},
-      {"too many forwarded requests", varies("forwarded_requests_max")},
-      {"requests are queued", queue.capacity < api::WriteQueue::Options().capacity},
-      {"bytes are queued", queue.bytes_max < api::WriteQueue::Options().bytes_max},
-      {"-db-wal-max-size", own.wal_bytes_max < kProduction.wal_bytes_max},
-      {"streams are in use", streams.streams_max < kProduction.streams.streams_max},
-      {"streams was reached", streams.streams_max < kProduction.streams.streams_max},
-      {"streams had TEMP objects", streams.connections_max < kProduction.streams.connections_max},
-      {"open read transactions", streams.snapshots_max < kProduction.streams.snapshots_max},
-      {"the Idempotency-Key may have expired", world.swarm().expires_keys},
-      {"stored by all streams", varies("hrana_all_stored_bytes_max")},
-  });
-  return std::ranges::any_of(
-      is_small, [message](const auto& row) { return row.second && message.contains(row.first); });
+  const node::NodeOptions& node = swarm.node;
+  return explains("-write-timeout", node.write_timeout) ||
+         explains("-transaction-timeout", node.streams.total_timeout) ||
+         explains("-transaction-idle-timeout", node.streams.idle_timeout);
+}
+
+// Returns the timeout that a client or an operator has set, and that has ended the wait.
+std::optional<Duration> passed_timeout(const Swarm& swarm, std::string_view message,
+                                       const Wait& wait) {
+  std::optional<Duration> timeout;
+  if (message.contains("timed out waiting for the write to be committed"))
+    timeout = swarm.node.apply_timeout;
+  else if (message.contains("timed out waiting") || message.contains("timeout"))
+    timeout = wait.timeout;
+  return timeout && may_reach(wait.of_request, *timeout) ? timeout : std::nullopt;
 }
 
 }  // namespace
 
-std::vector<CauseKind> causes_in_settings(World& world, std::string_view message, Duration waited) {
-  std::vector<CauseKind> causes;
-  if (has_short_timeout(world, message, waited)) causes.push_back(CauseKind::short_timeout);
-  if (has_small_limit(world, message)) causes.push_back(CauseKind::small_limit);
-  return causes;
+std::optional<CauseKind> cause_in_timeouts(const Swarm& swarm, std::string_view message,
+                                           const Wait& wait) {
+  if (has_short_tunable(swarm, message, wait) ||
+      has_reached_time_limit(swarm, message, wait.of_transaction))
+    return CauseKind::short_timeout;
+  const std::optional<Duration> timeout = passed_timeout(swarm, message, wait);
+  if (!timeout) return std::nullopt;
+  // A write that is alone can take this long without any delay that the ledger records.
+  const Duration usual = kDelaysInRow * delay_threshold(swarm) +
+                         (wait.is_queued ? swarm.write_queue.timeout : Duration());
+  if (may_reach(usual, *timeout)) return CauseKind::short_timeout;
+  return wait.had_rivals ? std::optional(CauseKind::busy_writer) : std::nullopt;
 }
 
 bool is_idle_for_long(const Swarm& swarm, Duration pause) {
   const node::StreamOptions& limits = swarm.node.streams;
-  return may_reach(
-      pause, std::min({limits.idle_timeout, limits.read_idle_timeout, limits.stream_idle_timeout}));
+  return may_reach(pause, limits.idle_timeout) || may_reach(pause, limits.read_idle_timeout) ||
+         may_reach(pause, limits.stream_idle_timeout);
+}
+
+bool may_hide_reason(const Swarm& swarm, std::string_view message) {
+  return (message.contains("no longer has it") &&
+          swarm.tunables.contains("hrana_spent_batons_max")) ||
+         message.contains("the server is closing it") ||
+         message.contains("the stream has expired, and nothing was committed");
+}
+
+Duration delay_threshold(const Swarm& swarm) {
+  return swarm.node.raft.election_timeout / kDelaysInRow;
 }
 
 void set_delay_thresholds(const Swarm& swarm, CauseLedger& ledger) {
   for (const CauseKind cause :
        {CauseKind::late_message, CauseKind::slow_job, CauseKind::slow_statement})
-    ledger.set_threshold(cause, swarm.node.raft.election_timeout / kDelaysInRow);
+    ledger.set_threshold(cause, delay_threshold(swarm));
   // If a round trip outlasts the timeout, one of its two messages takes at least half of it.
   if (const auto timeout = varied_value(swarm, "step_timeout"))
     ledger.set_threshold(CauseKind::slow_round_trip, Duration(*timeout) / 2);
+}
+
+std::optional<std::int64_t> varied_value(const Swarm& swarm, std::string_view tunable) {
+  const auto found = swarm.tunables.find(tunable);
+  return found == swarm.tunables.end() ? std::nullopt : std::optional(found->second);
 }
 
 }  // namespace lockstep::sim

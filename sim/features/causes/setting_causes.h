@@ -1,25 +1,40 @@
-// The causes that lie in a seed's settings: limits and timeouts far below those of production. A
-// setting explains only the errors whose message names its subject. A timeout must also have passed
-// by the simulator's clock.
+// The causes that lie in short timeouts. A timeout explains only the errors whose message names its
+// subject, and it must have passed by the simulator's clock.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string_view>
-#include <vector>
 
 #include "base/time.h"
 #include "sim/machine/cause_ledger.h"
 
 namespace lockstep::sim {
 
-class World;
 struct Swarm;
 
-// For an error with this message, after its request has been at a node for `waited`.
-[[nodiscard]] std::vector<CauseKind> causes_in_settings(World& world, std::string_view message,
-                                                        Duration waited);
+// How a request has waited until its error.
+struct Wait {
+  Duration of_request{};
+  Duration of_transaction{};          // Since SeenError::since.
+  std::optional<Duration> timeout{};  // The request's own parameter.
+  bool is_queued = false;
+  bool had_rivals = false;  // Other entries were committed meanwhile, or a transaction was open.
+};
+
+// Returns the cause of an error with this message, if a timeout explains it.
+[[nodiscard]] std::optional<CauseKind> cause_in_timeouts(const Swarm& swarm,
+                                                         std::string_view message,
+                                                         const Wait& wait);
 // Whether a client that sends nothing for `pause` can lose its transaction or its stream.
 [[nodiscard]] bool is_idle_for_long(const Swarm& swarm, Duration pause);
-// Tells the ledger from which length on the delay of a message or job is a cause.
+// Whether the message may be that of a node that has forgotten why it has closed a stream.
+[[nodiscard]] bool may_hide_reason(const Swarm& swarm, std::string_view message);
+// From this length on, the delay of a message or job is a cause.
+[[nodiscard]] Duration delay_threshold(const Swarm& swarm);
 void set_delay_thresholds(const Swarm& swarm, CauseLedger& ledger);
+// Returns nullopt if the tunable has its production value.
+[[nodiscard]] std::optional<std::int64_t> varied_value(const Swarm& swarm,
+                                                       std::string_view tunable);
 
 }  // namespace lockstep::sim
