@@ -66,7 +66,9 @@ void Room::start() {
 // On the lane of what needs the room, where nothing is written meanwhile: a disk that hangs is not
 // asked a second time.
 void Room::look() {
-  if (looking_) return;
+  if (looking_ || (LOCKSTEP_BUG(full_disk_not_measured_again) && own_.pages_max != 0 &&
+                   own_.pages_max <= database_.status().pages))
+    return;
   looking_ = true;
   struct Found {
     std::optional<env::Disk::Space> space;

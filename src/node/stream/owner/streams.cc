@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "node/common/settings.h"
 #include "node/consensus/consensus.h"
@@ -89,8 +90,12 @@ Result<StreamId> Streams::open(Owner owner, sql::StreamState state,
                                std::optional<StreamError> lost) {
   CHECK(!state.has_connection);
   if (auto error = parts_.out_of_service()) return std::unexpected(std::move(*error));
-  if (!can_reach_writer(parts_)) return fail(Errc::not_leader, "not leader");
-  if (streams_.size() >= services_->options.streams_max) {
+  if (!can_reach_writer(parts_) ||
+      (LOCKSTEP_BUG(forwarding_node_refuses_streams) && parts_.forwarder.pending() > 1))
+    return fail(Errc::not_leader, "not leader");
+  if (streams_.size() >= services_->options.streams_max ||
+      (LOCKSTEP_BUG(stream_evicted_below_limit) && streams_.size() > 1 &&
+       longest_idle(false) != nullptr)) {
     const std::string limit = std::to_string(services_->options.streams_max);
     const OwnedStream* const idle = longest_idle(false);
     if (idle == nullptr)
