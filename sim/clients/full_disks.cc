@@ -29,7 +29,7 @@ class QuotaAge {
     std::optional<TimePoint> full_until;
     TimePoint delayed_until = updated_at_;
     for (const CauseLedger::Entry& entry : world_.trace().causes().entries()) {
-      if (entry.cause == CauseKind::full_disk)
+      if (entry.cause == CauseKind::full_disk || entry.cause == CauseKind::old_free_space)
         full_until = std::max(full_until.value_or(entry.until), entry.until);
       if (delays_quota(entry.cause)) delayed_until = std::max(delayed_until, entry.until);
     }
