@@ -72,6 +72,13 @@ TEST_F(StreamTest, unknown_outcome_says_why_the_fence_failed) {
       << outcome.message;
 }
 
+TEST_F(StreamTest, fence_counts_even_if_its_response_was_not_stored) {
+  node.responses = {std::nullopt, failure("SQLITE_ERROR"), refusal(409, "ALREADY_COMMITTED")};
+  const Outcome outcome = stream.run(Statement("INSERT INTO missing VALUES(1)"));
+  EXPECT_EQ(outcome.kind, Outcome::Kind::error);
+  EXPECT_EQ(outcome.code.text(), "SQLITE_ERROR");
+}
+
 TEST_F(StreamTest, constraint_error_on_a_new_stream_sets_changes_to_zero) {
   lose_stream_after_write();
   node.responses = {failure("SQLITE_CONSTRAINT"), success("0")};

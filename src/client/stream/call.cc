@@ -278,7 +278,10 @@ Reply Call::commit(const Pipeline& request, bool in_transaction) {
 Reply Call::use_up(const std::string& key) {
   const Statement begin("BEGIN IMMEDIATE");
   const Statement end("COMMIT");
-  return attempt(Pipeline(std::nullopt, std::array{&begin, &end}), key);
+  Reply reply = attempt(Pipeline(std::nullopt, std::array{&begin, &end}), key);
+  // An earlier call has used the key up. Any other request would give IDEMPOTENCY_KEY_REUSED.
+  if (reply.code == Code::already_committed) return {};
+  return reply;
 }
 
 // Finds out whether a cancelled write has committed, and keeps it from committing later.
