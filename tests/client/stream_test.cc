@@ -5,6 +5,7 @@
 #include <array>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "tests/client/scripted_node.h"
 
@@ -77,6 +78,19 @@ TEST_F(StreamTest, fence_counts_even_if_its_response_was_not_stored) {
   const Outcome outcome = stream.run(Statement("INSERT INTO missing VALUES(1)"));
   EXPECT_EQ(outcome.kind, Outcome::Kind::error);
   EXPECT_EQ(outcome.code.text(), "SQLITE_ERROR");
+}
+
+TEST_F(StreamTest, repeat_whose_new_stream_expires_begins_with_the_same_baton_again) {
+  Answer in_transaction = success("0");
+  constexpr std::string_view kAutocommit = "true";
+  in_transaction.body.replace(in_transaction.body.find(kAutocommit), kAutocommit.size(), "false");
+  node.responses = {
+      success("5"),   in_transaction, refusal(400, "BATON_REUSED"), failure("STREAM_EXPIRED"),
+      in_transaction, in_transaction};
+  for (const char* const sql : {"UPDATE t SET a = 1", "BEGIN IMMEDIATE", "SELECT changes()"})
+    ASSERT_TRUE(stream.run(Statement(sql))) << sql;
+  ASSERT_EQ(node.received.size(), 6U);
+  EXPECT_EQ(node.received[4].request.body, node.received[1].request.body);
 }
 
 TEST_F(StreamTest, constraint_error_on_a_new_stream_sets_changes_to_zero) {

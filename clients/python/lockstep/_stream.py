@@ -415,9 +415,10 @@ class Stream:
                 self._note_stream(reply, call)
             if reply.code == REPLACED:
                 raise _Mismatch(f"The client cannot repeat it, because {reply.message}")
-            # A stream whose TEMP objects were dropped may still have been bound to its node.
-            if number == 0 and not lost_owner and (
-                    reply.has_new_stream or reply.code == "STREAM_EXPIRED"):
+            # A stream whose TEMP objects were dropped may still have been bound to its node. A
+            # baton with which the request has run is still good, even if that stream has expired.
+            is_refused = reply.code == "STREAM_EXPIRED" and not reply.has_run
+            if number == 0 and not lost_owner and (reply.has_new_stream or is_refused):
                 record.start = Start(None, start.settings, start.settings, has_counters=False)
             passing = TRANSIENT_CODES if number == 0 else UNSETTLED_CODES
             if reply.is_stream_lost or reply.code in passing:

@@ -95,9 +95,10 @@ std::optional<std::string> Stream::send_record(Call& call, std::optional<std::si
     if (reply.code == Code::cluster_replaced)
       return "The client cannot repeat it, because " + reply.message;
     if (reply.is_stream_lost) {
-      // A stream whose TEMP objects were dropped may still have been bound to its node.
-      if (is_first && !lost_owner && (reply.has_new_stream || reply.code == Code::stream_expired))
-        record.forget_baton();
+      // A stream whose TEMP objects were dropped may still have been bound to its node. A baton
+      // with which the request has run is still good, even if that new stream has expired.
+      const bool is_refused = reply.code == Code::stream_expired && !reply.has_run;
+      if (is_first && !lost_owner && (reply.has_new_stream || is_refused)) record.forget_baton();
       return std::nullopt;
     }
     if (is_first ? reply.is_transient() : reply.is_unsettled()) {

@@ -27,6 +27,7 @@ class Refusal(NamedTuple):
     status: int
     code: str
     reason: str
+    has_run: bool = False  # The error is that of the request's statement, and closes the stream.
 
 
 def require_modules(*names: str) -> None:
@@ -106,7 +107,11 @@ class Proxy:
                 self.send_header("X-Lockstep-Reason", refusal.reason)
                 self.send_header("Connection", "close")
                 self.end_headers()
-                self.wfile.write(json.dumps({"code": refusal.code, "message": "refused"}).encode())
+                error = {"code": refusal.code, "message": "refused"}
+                ran = {"baton": None, "results": [
+                    {"type": "error", "error": error},
+                    {"type": "ok", "response": {"type": "get_autocommit", "is_autocommit": True}}]}
+                self.wfile.write(json.dumps(ran if refusal.has_run else error).encode())
 
             def log_message(self, *_: object) -> None:
                 pass
