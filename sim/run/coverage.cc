@@ -18,8 +18,8 @@ constexpr auto kRareSigns = std::to_array({
     Sign::damaged_beside,
     // Another client has to commit a conflicting write between a reset and the repeat.
     Sign::lost_with_response,
-    // A node has to die between a poll's empty commit and its response, while rows arrive.
-    Sign::lost_empty_commit,
+    // A leader has to die whose clock is ahead of the next one's by more than the election takes.
+    Sign::lost_to_clock,
 });
 // Only --workload and --age check these.
 constexpr auto kRulesOfOtherModes =

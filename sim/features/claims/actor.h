@@ -5,9 +5,9 @@
 #include <cstddef>
 #include <functional>
 #include <optional>
-#include <vector>
 
 #include "client/stream/stream.h"
+#include "sim/features/claims/connection_state.h"
 #include "sim/features/claims/staged_network.h"
 #include "sim/features/client/simulated_platform.h"
 
@@ -23,11 +23,13 @@ class Actor {
   [[nodiscard]] real_client::ClientThread& thread() { return thread_; }
   [[nodiscard]] StagedNetwork& network() { return network_; }
   // Starts a new process, whose thread runs `work`. Precondition: the thread is idle.
-  void start(std::vector<HostPort> addresses, std::function<void()> work);
+  void start(client::ClusterOptions options, std::function<void()> work);
   // This is for that work.
   void run(Round& round, Transaction& transaction, const BeforeCall& before_call);
 
  private:
+  void set_later(const char* pragma);
+  void read_state(const Transaction& transaction);
   client::Outcome run_calls(Transaction& transaction, const BeforeCall& before_call);
   client::Outcome run_as_one_request(Transaction& transaction);
 
@@ -38,6 +40,7 @@ class Actor {
   real_client::CallWatch watch_;
   std::optional<client::Cluster> cluster_;
   std::optional<client::Stream> stream_;
+  ConnectionState state_;
   real_client::ClientThread thread_;  // It comes last, so that its stack is unwound first.
 };
 

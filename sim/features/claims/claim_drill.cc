@@ -6,6 +6,7 @@
 #include "sim/clients/drills/drill.h"
 #include "sim/features/claims/ledger_oracle.h"
 #include "sim/features/claims/stage.h"
+#include "sim/machine/util/draws.h"
 
 namespace lockstep::sim {
 namespace claims {
@@ -20,22 +21,25 @@ class ClaimDrill : public Drill {
 
   void run() {
     if (!settle()) return;
-    synchronize_clocks();
+    const std::int64_t skew_ms = one_of(rng_, {0, 50, 5'000, 5'000});
+    set_clocks(skew_ms);
     for (const char* const sql : kLedgerSchema)
       if (!execute(sql)) return;
     for (std::int64_t number = 1; number <= kClaimRounds; ++number)
       if (!converge() || !play(draw_scene(rng_, swarm_, number))) return;
-    judge_ledger(world_, stage_.ledger());
+    judge_ledger(world_, stage_.ledger(), skew_ms);
   }
 
  private:
-  // The times of different leaders can then be compared.
-  void synchronize_clocks() {
+  // No two clocks then differ by more than `skew_ms`.
+  void set_clocks(std::int64_t skew_ms) {
     const auto wall_of = [this](std::size_t i) { return world_.machine(i).clock().wall().unix_ms; };
     std::int64_t latest = 0;
     for (std::size_t i = 0; i < world_.size(); ++i) latest = std::max(latest, wall_of(i));
     for (std::size_t i = 0; i < world_.size(); ++i)
-      world_.machine(i).jump_wall(latest - wall_of(i));
+      world_.machine(i).jump_wall(
+          latest - wall_of(i) +
+          static_cast<std::int64_t>(rng_.below(static_cast<std::uint64_t>(skew_ms) + 1)));
   }
 
   bool play(Scene scene) {

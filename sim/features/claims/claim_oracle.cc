@@ -43,13 +43,14 @@ void judge_claims(World& world, const Round& round, const Ledger& ledger) {
           fmt::format("in the scene '{}', a claim of transaction {} was accepted, although {}",
                       round.scene.name, claim.transaction, objection));
   }
-  // Only its node tells a client why its transaction has ended. Without that, the client repeats
-  // it.
-  if (round.has_node_fault && excluded("repeats of an ended transaction whose node has failed"))
-    return;
   const Commits commits = commits_in_log(world);
   for (const Transaction& each : ledger | std::views::drop(round.first_transaction)) {
     if (!each.ending) continue;
+    // Only its node tells a client why its transaction has ended. Without that, the client repeats
+    // it.
+    if (each.has_met_node_fault &&
+        excluded("repeats of an ended transaction whose node has failed"))
+      continue;
     violations.judged("ended transaction revived");
     if (commits.contains(each.number) || each.end == Transaction::End::committed)
       violations.report(each.ended.time, "ended transaction revived",

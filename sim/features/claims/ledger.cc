@@ -28,6 +28,10 @@ std::string sql_of_operation(const Transaction& transaction, std::size_t part) {
     case Operation::Kind::poll:
       return fmt::format("SELECT count(*), coalesce(sum(txn), 0) FROM cl_rows WHERE txn <> {}",
                          transaction.number);
+    case Operation::Kind::setting:
+      return fmt::format("PRAGMA {} = {}", kLedgerPragma, operation.value);
+    case Operation::Kind::padding:
+      return "SELECT 1 WHERE ?1 = ?2 AND ?3 = ?4";
   }
   std::unreachable();
 }
@@ -63,6 +67,26 @@ std::string Transaction::text() const {
   const std::vector<std::string> all = statements();
   if (form == Form::single_write) return all[1];
   return fmt::to_string(fmt::join(all, "; "));
+}
+
+// The manual counts the bytes of the SQL and of each text or blob, and 8 for any other argument
+// (docs/reference/failed-transactions.md#the-size-of-a-transaction). JSON makes both long ones
+// larger.
+std::vector<client::Value> Transaction::padding(std::size_t part) const {
+  using Type = client::Value::Type;
+  constexpr std::size_t kLimit = 1U << 20U;
+  constexpr std::size_t kBlobBytes = 100'000;
+  constexpr std::size_t kShortArgumentBytes = 16;
+  std::vector<std::string> counted = statements();
+  if (size == Size::beyond_limit) counted.resize(part + 2);
+  // Only the client counts a deferred BEGIN.
+  if (size == Size::beyond_limit && form == Form::deferred) counted.front().clear();
+  std::size_t left = kLimit + (size == Size::beyond_limit ? 1 : 0);
+  for (const std::string& sql : counted) left -= sql.size();
+  return {{Type::text, '"' + std::string(left - kBlobBytes - kShortArgumentBytes - 1, 'w')},
+          {Type::blob, std::string(kBlobBytes, 'b')},
+          {Type::integer, "1234567890123"},
+          {}};
 }
 
 Commits commits_in_log(const World& world) {

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "client/stream/value.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim::claims {
@@ -24,6 +25,7 @@ inline constexpr std::array kLedgerSchema = {
     "INSERT OR IGNORE INTO cl_cells VALUES(0, 0), (1, 0), (2, 0)"};
 // Each statement ends with a comment that has this text and the number of its transaction.
 inline constexpr std::string_view kLedgerTag = "/* claims ";
+inline constexpr char kLedgerPragma[] = "automatic_index";
 
 // The generated values of a row.
 struct Generated {
@@ -34,16 +36,18 @@ struct Generated {
 
 struct Operation {
   enum class Kind : std::uint8_t {
-    insert,  // Adds a row with a generated key, the time and a random token.
-    note,    // Does the same without a key, so that a second commit would have the same result.
-    set,     // Gives the client's cell a value, which it may have already.
-    poll,    // Counts the rows that other transactions have inserted, and adds up their numbers.
+    insert,   // Adds a row with a generated key, the time and a random token.
+    note,     // Does the same without a key, so that a second commit would have the same result.
+    set,      // Gives the client's cell a value, which it may have already.
+    poll,     // Counts the rows that other transactions have inserted, and adds up their numbers.
+    setting,  // Gives kLedgerPragma a value.
+    padding,  // Is a query whose arguments give the transaction its Transaction::Size.
   };
 
   [[nodiscard]] bool adds_row() const { return kind == Kind::insert || kind == Kind::note; }
   // No other commit and no later time can change its result.
   [[nodiscard]] bool is_blind() const {
-    return kind == Kind::set || (kind == Kind::note && !shows);
+    return kind == Kind::note ? !shows : kind != Kind::insert && kind != Kind::poll;
   }
 
   Kind kind = Kind::insert;
@@ -69,6 +73,8 @@ struct Transaction {
     one_request,   // BEGIN IMMEDIATE to COMMIT, with the option empty-commit.
     single_write,  // One statement to /db/execute.
   };
+  // Its size in relation to the limit on a transaction that can be repeated.
+  enum class Size : std::uint8_t { small, at_limit, beyond_limit };
   enum class End : std::uint8_t { unknown, committed, no_effect };
   struct Pause {
     TimePoint from;
@@ -85,24 +91,31 @@ struct Transaction {
   // The statement that begins it, one for each operation, and the one that commits.
   [[nodiscard]] std::vector<std::string> statements() const;
   [[nodiscard]] std::string text() const;
+  // The arguments of the operation of Kind::padding, which is at `part`.
+  [[nodiscard]] std::vector<client::Value> padding(std::size_t part) const;
 
   Form form = Form::immediate;
   std::vector<Operation> operations = {};
+  Size size = Size::small;
   std::size_t number = 0;
   std::size_t cell = 0;
+  bool is_promised = false;  // See Scene::is_promised.
 
   End end = End::unknown;
   std::string error = {};
   Instant began = {};
-  TimePoint locked = kNever;  // When a response first showed that it had the writer.
+  std::optional<Term> first_term = {};  // Of the leader when it began, if there was only one.
+  TimePoint locked = kNever;            // When a response first showed that it had the writer.
   Instant commit_called = {};
   Instant ended = {};
   std::vector<Pause> pauses = {};
   std::optional<Ending> ending = {};
-  std::size_t node = 0;            // On which it took the writer.
-  bool has_lost_response = false;  // The network has delivered a request, but not its response.
-  bool has_reused_baton = false;   // A late request has arrived after the client had repeated it.
-  bool is_claimed = false;         // A leader has accepted a claim of it.
+  std::size_t node = 0;             // On which it took the writer.
+  bool has_lost_response = false;   // The network has delivered a request, but not its response.
+  bool has_reused_baton = false;    // A late request has arrived after the client had repeated it.
+  bool is_claimed = false;          // A leader has accepted a claim of it.
+  bool has_outlived_node = false;   // Its node was killed between `locked` and `commit_called`.
+  bool has_met_node_fault = false;  // A fault has hit its node or the leader, or two nodes.
 };
 
 // Each is at the position of its number.

@@ -50,7 +50,8 @@ LedgerState state_after(LedgerState state, const Transaction& transaction) {
 
 class LedgerOracle {
  public:
-  LedgerOracle(World& world, const Ledger& ledger) : world_(world), ledger_(ledger) {}
+  LedgerOracle(World& world, const Ledger& ledger, std::int64_t skew_ms)
+      : world_(world), ledger_(ledger), skew_ms_(skew_ms) {}
 
   void judge() {
     if (!read_tables()) return;
@@ -103,7 +104,10 @@ class LedgerOracle {
   }
 
   void judge_commit(const Transaction& transaction, LogIndex index) {
-    if (index != states_.back().index) before_entry_ = latest_;
+    if (index != states_.back().index) {
+      before_entry_ = latest_;
+      own_before_entry_ = latest_own_;
+    }
     expect(kLedgerOutcomeRule, transaction, transaction.end != Transaction::End::no_effect,
            fmt::format("entry {} holds it, but its client was told: {}", index.value,
                        transaction.error));
@@ -134,6 +138,13 @@ class LedgerOracle {
            before_entry_.term < term && excluded("old times of a node that has missed a term");
   }
 
+  // A node hands its transaction to the next leader with the times of the old one's clock. A claim
+  // gets no time that is ahead of the new leader's.
+  [[nodiscard]] static bool has_leaders_time(const Transaction& transaction, Term term) {
+    return transaction.form == Transaction::Form::single_write || transaction.first_term == term ||
+           (transaction.is_promised && transaction.has_outlived_node);
+  }
+
   void judge_row(const Transaction& transaction, std::size_t part, Term term) {
     const auto found = stored_.find(
         {static_cast<std::int64_t>(transaction.number), static_cast<std::int64_t>(part)});
@@ -150,10 +161,17 @@ class LedgerOracle {
            "another row has the same random value");
     const std::int64_t time = row.time.value();
     expect("time contradicts commit order", transaction,
-           time >= before_entry_.time || has_missed_term(transaction, term),
+           time + skew_ms_ >= before_entry_.time || has_missed_term(transaction, term),
            fmt::format("its row {} has a time {} ms before that of an earlier commit", part,
                        before_entry_.time - time));
+    if (own_before_entry_.term == term)
+      expect("time contradicts commit order", transaction, time >= own_before_entry_.time,
+             fmt::format("its row {} has a time {} ms before one that the same leader gave earlier",
+                         part, own_before_entry_.time - time));
     if (time > latest_.time) latest_ = {time, term};
+    if (has_leaders_time(transaction, term) &&
+        (term != latest_own_.term || time > latest_own_.time))
+      latest_own_ = {time, term};
     const bool has_ended = transaction.end != Transaction::End::unknown;
     world_.write_oracle().judge_time(transaction.text(), WallTime{time}, transaction.began.time,
                                      has_ended ? transaction.ended.time : world_.now());
@@ -178,6 +196,7 @@ class LedgerOracle {
 
   World& world_;
   const Ledger& ledger_;
+  const std::int64_t skew_ms_;
   // The rows that no commit has explained yet, by transaction and part.
   std::multimap<std::pair<std::int64_t, std::int64_t>, Generated> stored_;
   std::map<std::int64_t, std::int64_t> cells_;
@@ -185,12 +204,15 @@ class LedgerOracle {
   std::set<std::int64_t> tokens_;
   StoredTime latest_;
   StoredTime before_entry_;  // The latest one before the entry that is being judged.
+  // These two count only the times of the last term that has_leaders_time().
+  StoredTime latest_own_;
+  StoredTime own_before_entry_;
 };
 
 }  // namespace
 
-void judge_ledger(World& world, const Ledger& ledger) {
-  LedgerOracle(world, ledger).judge();
+void judge_ledger(World& world, const Ledger& ledger, std::int64_t skew_ms) {
+  LedgerOracle(world, ledger, skew_ms).judge();
 }
 
 }  // namespace lockstep::sim::claims

@@ -4,11 +4,14 @@
 // without an entry has changed nothing, in a state that was the committed one during its COMMIT.
 #pragma once
 
+#include <cstdint>
+
 #include "sim/features/claims/ledger.h"
 
 namespace lockstep::sim::claims {
 
-// Preconditions: the cluster has converged, and its nodes have always had equal clocks.
-void judge_ledger(World& world, const Ledger& ledger);
+// Preconditions: the cluster has converged, and no two of its clocks have ever differed by more
+// than `skew_ms`.
+void judge_ledger(World& world, const Ledger& ledger, std::int64_t skew_ms);
 
 }  // namespace lockstep::sim::claims

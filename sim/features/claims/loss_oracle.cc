@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <ranges>
+#include <string_view>
 
 #include "sim/features/claims/round.h"
 
@@ -39,21 +40,58 @@ bool has_seen_lost_commit(const Transaction& transaction, const Round& round, co
       });
 }
 
+// A repeat has the same results unless they show a time or a random value, or another transaction
+// has inserted a row meanwhile.
+bool may_differ_in_repeat(const Transaction& transaction, const Round& round,
+                          const Ledger& ledger) {
+  const auto shows = [](const Operation& each) { return each.adds_row() && each.shows; };
+  const auto inserts_meanwhile = [&](const Transaction& other) {
+    return &other != &transaction && other.commit_called.time < transaction.ended.time &&
+           other.ended.time > transaction.began.time &&
+           std::ranges::count(other.operations, Operation::Kind::insert, &Operation::kind) > 0;
+  };
+  if (std::ranges::all_of(transaction.operations, &Operation::is_blind)) return false;
+  return std::ranges::any_of(transaction.operations, shows) ||
+         std::ranges::any_of(ledger | std::views::drop(round.first_transaction), inserts_meanwhile);
+}
+
+bool has_seen_future_time(const Transaction& transaction, const Round& round) {
+  return std::ranges::any_of(transaction.operations, [&](const Operation& each) {
+    return each.seen.time > round.next_clock_ms;
+  });
+}
+
+// Returns what is wrong with the end of a transaction that no client or node can repeat, or "".
+std::string_view objection_to_unrepeatable(const Transaction& transaction, const Round& round) {
+  const bool is_large = transaction.size == Transaction::Size::beyond_limit;
+  if (!is_large && transaction.form != Transaction::Form::exclusive) return "";
+  const bool has_outlived_leader =
+      round.kill && round.kill->term && round.kill->time < transaction.commit_called.time;
+  if (transaction.end == Transaction::End::committed &&
+      (transaction.has_outlived_node || (is_large && has_outlived_leader)))
+    return "has committed, although it cannot be repeated";
+  if (is_large && transaction.has_outlived_node && !transaction.error.contains("1 MiB"))
+    return "has failed with an error that does not name the limit";
+  return "";
+}
+
 std::optional<Sign> exception_for(const Transaction& transaction, const Round& round,
                                   const Ledger& ledger, const Commits& commits) {
   if (transaction.end == Transaction::End::unknown) return std::nullopt;
   const bool has_lost_node = round.kill && round.kill->node == transaction.node;
   const bool has_lost_stream = has_lost_node || transaction.has_lost_response;
+  const bool has_lost_witness = has_lost_node || (round.kill && round.kill->term);
   if (has_lost_stream && transaction.form == Transaction::Form::exclusive)
     return Sign::lost_unrepeatable;
-  // Every repeat of such a transaction has the same results.
-  if (std::ranges::all_of(transaction.operations, &Operation::is_blind)) return std::nullopt;
+  if ((has_lost_stream || has_lost_witness) && transaction.size == Transaction::Size::beyond_limit)
+    return Sign::lost_unrepeatable;
+  if (!may_differ_in_repeat(transaction, round, ledger)) return std::nullopt;
   if (round.kill && has_seen_lost_commit(transaction, round, ledger, commits))
     return Sign::lost_with_commit;
   if (has_lost_node && has_paused_too_long(transaction, round)) return Sign::lost_after_pause;
+  if (has_lost_node && has_seen_future_time(transaction, round)) return Sign::lost_to_clock;
   // Its COMMIT has released the writer, and only the dead node knew that.
   const TimePoint called = transaction.commit_called.time;
-  const bool has_lost_witness = has_lost_node || (round.kill && round.kill->term);
   if (transaction.only_polls() && has_lost_witness && called <= round.kill->time)
     return Sign::lost_empty_commit;
   // The node rolls a transaction back when a baton comes twice, even if its COMMIT is under way.
@@ -77,6 +115,13 @@ void judge_losses(World& world, const Round& round, const Ledger& ledger) {
   const Commits commits = commits_in_log(world);
   for (const Transaction& each : ledger | std::views::drop(round.first_transaction)) {
     if (!is_under_promise(each)) continue;
+    constexpr Rule kRepeatRule{"transaction wrongly repeated or given up"};
+    world.violations().judged(kRepeatRule);
+    if (const std::string_view wrong = objection_to_unrepeatable(each, round); !wrong.empty())
+      world.violations().report(
+          each.ended.time, kRepeatRule,
+          fmt::format("after {}, transaction {} {}: {}\nIts statements: {}", round.scene.name,
+                      each.number, wrong, each.error, each.text()));
     world.violations().judged("transaction lost needlessly");
     if (each.end == Transaction::End::committed) continue;
     if (const std::optional<Sign> exception = exception_for(each, round, ledger, commits)) {

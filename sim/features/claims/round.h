@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -31,8 +32,9 @@ struct Round {
   TimePoint cue = kNever;
   TimePoint quiet = {};  // By then every fault has ended, and every late request has been sent.
   bool has_node_fault = false;
-  std::optional<Kill> kill = {};  // The first one.
-  TimePoint election = kNever;    // The first one.
+  std::optional<Kill> kill = {};           // The first one.
+  TimePoint election = kNever;             // The first one.
+  std::int64_t next_clock_ms = INT64_MAX;  // The lowest wall clock of a leader at its election.
   std::map<std::string, TimePoint> tickets = {};
   std::vector<AcceptedClaim> claims = {};
 };
@@ -41,7 +43,8 @@ std::optional<Term> leading_term(const World& world);
 
 // Checks which claims were accepted, and that no ended transaction has committed.
 void judge_claims(World& world, const Round& round, const Ledger& ledger);
-// Checks the promise of docs/guide/transactions.md#failover, and counts its exceptions.
+// Checks the promise of docs/guide/transactions.md#failover, and counts its exceptions. A
+// transaction that cannot be repeated must fail with its node.
 // Precondition: Scene::is_promised.
 void judge_losses(World& world, const Round& round, const Ledger& ledger);
 

@@ -21,16 +21,32 @@ class SceneDraws {
   Scene draw() {
     using Self = SceneDraws;
     scene_.uses_follower = rng_.chance(1, 2);
-    const auto kind =
-        one_of(rng_, {&Self::one_kill,        &Self::one_kill,        &Self::one_kill,
-                      &Self::one_kill,        &Self::one_reset,       &Self::one_reset,
-                      &Self::ended,           &Self::ended,           &Self::commit_in_doubt,
-                      &Self::commit_in_doubt, &Self::commit_in_doubt, &Self::late_claim,
-                      &Self::late_claim,      &Self::suspended,       &Self::lost_entries,
-                      &Self::deposed_leader,  &Self::pending_entries, &Self::late_request,
-                      &Self::anything,        &Self::anything});
+    const auto kind = one_of(rng_, {&Self::one_kill,
+                                    &Self::one_kill,
+                                    &Self::one_kill,
+                                    &Self::one_kill,
+                                    &Self::one_reset,
+                                    &Self::one_reset,
+                                    &Self::ended,
+                                    &Self::ended,
+                                    &Self::commit_in_doubt,
+                                    &Self::commit_in_doubt,
+                                    &Self::commit_in_doubt,
+                                    &Self::late_claim,
+                                    &Self::late_claim,
+                                    &Self::suspended,
+                                    &Self::lost_entries,
+                                    &Self::deposed_leader,
+                                    &Self::pending_entries,
+                                    &Self::late_request,
+                                    &Self::anything,
+                                    &Self::anything,
+                                    &Self::large,
+                                    &Self::kill_in_empty_commit,
+                                    &Self::kill_of_leaders_time});
     (this->*kind)();
     if (!scene_.is_promised) add_noise();
+    if (scene_.prelude == Scene::Prelude::none && rng_.chance(1, 3)) add_first_transaction();
     return std::move(scene_);
   }
 
@@ -55,6 +71,12 @@ class SceneDraws {
   }
   Transaction notes(std::size_t count) { return repeated({.kind = OperationKind::note}, count); }
   Transaction poll() { return repeated({.kind = OperationKind::poll}, 1); }
+
+  // The cued transaction then begins with a baton, which has PRAGMAs and counters.
+  void add_first_transaction() {
+    scene_.program.insert(scene_.program.begin(), repeated({.kind = OperationKind::insert}, 1));
+    ++scene_.cued_transaction;
+  }
 
   void cue_in_poll_instead() {
     scene_.program.clear();
@@ -120,6 +142,47 @@ class SceneDraws {
     scene_.writes.emplace_back();
     // The first attempt then still waits for the entries before it when the second arrives.
     if (rng.chance(1, 2)) scene_.prelude = Scene::Prelude::stalled_logs;
+  }
+
+  // The poll's COMMIT has released the writer and waits for the entries before it, while a row
+  // arrives. Only its node knows of that COMMIT.
+  void kill_in_empty_commit() {
+    scene_.name = "a kill during an empty commit";
+    scene_.is_promised = scene_.uses_follower = true;
+    scene_.prelude = Scene::Prelude::stalled_logs;
+    cue_in(poll(), true);
+    scene_.writes = {up_to(milliseconds(5))};
+    scene_.strikes = {
+        {StrikeKind::kill, StrikeTarget::own_node, up_to(milliseconds(30)), up_to(seconds(4))}};
+  }
+
+  // The next leader's clock may not have reached the time that the transaction has used.
+  void kill_of_leaders_time() {
+    scene_.name = "a kill of the leader that has given the time";
+    scene_.is_promised = true;
+    scene_.uses_follower = false;
+    cue_in(repeated({.kind = OperationKind::note, .shows = rng_.chance(1, 2)}, 2));
+    strike(StrikeKind::kill, StrikeTarget::own_node, seconds(2));
+    scene_.pause = milliseconds(10);
+    scene_.writes = {failover()};
+  }
+
+  void large() {
+    using enum Transaction::Size;
+    scene_.name = "one fault of a large transaction";
+    scene_.is_promised = true;
+    Transaction transaction = notes(3);
+    transaction.operations[1].kind = OperationKind::padding;
+    transaction.size = one_of(rng_, {at_limit, beyond_limit});
+    cue_in(std::move(transaction));
+    scene_.cued_call = rng_.between(3, 4);
+    if (rng_.chance(1, 3)) {
+      scene_.mishap = Mishap::lost_response;
+      return;
+    }
+    const Duration length = up_to(seconds(4));
+    strike(StrikeKind::kill, one_of(rng_, {StrikeTarget::own_node, StrikeTarget::leader}), length);
+    scene_.pause = milliseconds(one_of(rng_, {0, 10}));
   }
 
   void ended() {
@@ -267,6 +330,9 @@ Transaction draw_ledger_transaction(Rng& rng) {
                                       .value = -static_cast<std::int64_t>(rng.below(3))});
   // It would otherwise only read a snapshot.
   if (transaction.only_polls()) transaction.operations.push_back({.kind = insert});
+  if (rng.chance(1, 4))
+    transaction.operations.insert(transaction.operations.begin() + 1,
+                                  {.kind = setting, .value = rng.chance(1, 4) ? 1 : 0});
   return transaction;
 }
 

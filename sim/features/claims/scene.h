@@ -44,7 +44,7 @@ struct Scene {
 
   std::string_view name = {};
   bool is_promised = false;    // It has only one kill or one mishap.
-  bool uses_follower = false;  // The clients lack the leader's address.
+  bool uses_follower = false;  // The clients lack the leader's address, or prefer another.
   Prelude prelude = Prelude::none;
 
   std::vector<Transaction> program = {};

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <utility>
 
@@ -25,8 +26,11 @@ constexpr Duration kPreludeInterval = milliseconds(6);
 
 Stage::Stage(World& world) : world_(world), rng_(world.rng().derive("stage of claims")) {
   for (std::size_t i = 0; i < kActors; ++i) actors_.emplace_back(world, rng_.derive("actor", i));
-  world.on_new_leader.listen([this](std::size_t /*machine*/) {
-    if (!rounds_.empty()) round().election = std::min(round().election, world_.now());
+  world.on_new_leader.listen([this](std::size_t machine) {
+    if (rounds_.empty()) return;
+    round().election = std::min(round().election, world_.now());
+    round().next_clock_ms =
+        std::min(round().next_clock_ms, world_.machine(machine).clock().wall().unix_ms);
   });
 }
 
@@ -37,7 +41,7 @@ const Round& Stage::begin(Scene scene) {
   first_leader_ = world_.leader().value();
   if (round().scene.prelude != Scene::Prelude::none) play_prelude();
   if (!round().scene.rivals_await_cue) start_rivals();
-  actors_.front().start(draw_addresses(), [this] { run_lead(); });
+  actors_.front().start(draw_options(), [this] { run_lead(); });
   return round();
 }
 
@@ -49,6 +53,7 @@ bool Stage::is_over() {
 Transaction& Stage::add(Transaction transaction, std::size_t cell) {
   transaction.number = ledger_.size();
   transaction.cell = cell;
+  transaction.is_promised = round().scene.is_promised;
   return ledger_.emplace_back(std::move(transaction));
 }
 
@@ -57,15 +62,24 @@ void Stage::later(Duration delay, std::function<void()> event) {
   world_.queue().after(delay, std::move(event));
 }
 
-// A client prefers the leader if it has that node's address.
-std::vector<HostPort> Stage::draw_addresses() {
+// A client prefers the leader if it has that node's address, unless it has the option
+// prefers_first.
+client::ClusterOptions Stage::draw_options() {
+  const bool uses_follower = round().scene.uses_follower;
+  client::ClusterOptions options{.hosts = {},
+                                 .own_commit = rng_.chance(1, 4),
+                                 .prefers_first = uses_follower && rng_.chance(1, 2)};
+  const auto add_address = [&](std::size_t node) {
+    options.hosts.push_back({world_.machine(node).name(), real_client::kHttpPort});
+  };
   const std::size_t first = rng_.below(world_.size());
-  std::vector<HostPort> addresses;
-  for (std::size_t i = 0; i < world_.size(); ++i)
-    if (const std::size_t node = (first + i) % world_.size();
-        node != first_leader_ || !round().scene.uses_follower)
-      addresses.push_back({world_.machine(node).name(), real_client::kHttpPort});
-  return addresses;
+  for (std::size_t i = 0; i < world_.size(); ++i) {
+    const std::size_t node = (first + i) % world_.size();
+    if (node != first_leader_ || !uses_follower) add_address(node);
+    // The leader itself then gets the claim.
+    if (options.prefers_first && options.hosts.size() == 1) add_address(first_leader_);
+  }
+  return options;
 }
 
 void Stage::run_lead() {
@@ -165,7 +179,18 @@ void Stage::play_prelude() {
 
 void Stage::start_rivals() {
   for (std::size_t i = 1; i <= round().scene.rivals; ++i)
-    actors_.at(i).start(draw_addresses(), [this, i] { run_rival(i); });
+    actors_.at(i).start(draw_options(), [this, i] { run_rival(i); });
+}
+
+void Stage::note_strike(const Strike& strike, std::size_t node) {
+  const bool may_end_term = node == world_.leader() || round().has_node_fault;
+  round().has_node_fault = true;
+  for (Transaction& each : ledger_ | std::views::drop(round().first_transaction)) {
+    if (each.ended.time != kNever) continue;
+    each.has_met_node_fault |= may_end_term || node == each.node;
+    each.has_outlived_node |= strike.kind == Strike::Kind::kill && node == each.node &&
+                              each.locked != kNever && each.commit_called.time == kNever;
+  }
 }
 
 void Stage::inject(const Strike& strike, std::size_t own_node) {
@@ -174,7 +199,7 @@ void Stage::inject(const Strike& strike, std::size_t own_node) {
                            : strike.target == Strike::Target::leader
                                ? world_.leader().value_or(first_leader_)
                                : rng_.below(world_.size());
-  round().has_node_fault = true;
+  note_strike(strike, node);
   round().quiet = std::max(round().quiet, world_.now() + strike.length);
   if (strike.kind == kill && !round().kill)
     round().kill = {node, world_.now(), world_.now() + strike.length,

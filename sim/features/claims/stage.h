@@ -25,7 +25,8 @@ class Stage {
   Transaction& add(Transaction transaction, std::size_t cell);
   // Runs the event after the delay, and keeps the round from ending before it.
   void later(Duration delay, std::function<void()> event);
-  std::vector<HostPort> draw_addresses();
+  client::ClusterOptions draw_options();
+  void note_strike(const Strike& strike, std::size_t node);
 
   // These run on the threads of the clients.
   void run_lead();

@@ -1,5 +1,7 @@
 #include "sim/features/claims/staged_network.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -37,7 +39,7 @@ void StagedNetwork::follow(Round& round, Transaction& transaction) {
   round_ = &round;
   transaction_ = &transaction;
   armed_ = Mishap::none;
-  has_sent_commit_ = has_sent_second_commit_ = false;
+  has_ticket_ = has_sent_commit_ = has_sent_second_commit_ = false;
 }
 
 std::size_t StagedNetwork::route(const HostPort& address) {
@@ -69,6 +71,7 @@ std::shared_ptr<Flight> StagedNetwork::send(std::size_t machine, api::Request re
   const bool is_claim = !text_member(request.body, "claim").empty();
   const bool has_statement = request.body.contains(kLedgerTag);
   if (has_statement && transaction_->locked == kNever) transaction_->node = machine;
+  if (is_claim) ++claims_sent_;
   if (is_claim && scene.copies_claims)
     deliver({rng_.below(world_.size()), request,
              draw_between(rng_, {}, milliseconds(one_of(rng_, {1, 100, 2'000})))});
@@ -89,14 +92,31 @@ std::shared_ptr<Flight> StagedNetwork::send(std::size_t machine, api::Request re
   return flight;
 }
 
+// See docs/reference/claims.md#a-silent-node.
+void StagedNetwork::expect_early_claim(std::uint64_t earlier_claims) {
+  constexpr Rule kRule{"transaction wrongly repeated or given up"};
+  world_.violations().judged(kRule);
+  if (claims_sent_ != earlier_claims + 1)
+    world_.violations().report(
+        world_.now(), kRule,
+        fmt::format("a response to transaction {} was {} ms late, and its client made {} claims; "
+                    "expected 1",
+                    transaction_->number, kSlowResponse / milliseconds(1),
+                    claims_sent_ - earlier_claims));
+}
+
 void StagedNetwork::deliver(Delivery delivery) {
   const TimePoint sent = world_.now() + delivery.delay;
   round_->quiet = std::max(round_->quiet, sent);
+  if (delivery.mishap == Mishap::slow_response && has_ticket_ && round_->scene.is_promised)
+    world_.queue().after(kSlowResponse,
+                         [this, claims = claims_sent_] { expect_early_claim(claims); });
   auto done = [this, flight = delivery.flight, mishap = delivery.mishap](Exchange exchange) {
     if (flight == nullptr) return;
     if (exchange.fate != Fate::answered || mishap == Mishap::lost_response)
       return flight->finish(Flight::End::reset);
     flight->response = std::move(exchange.response);
+    has_ticket_ |= !text_member(flight->response.body, "ticket").empty();
     world_.queue().after(mishap == Mishap::slow_response ? kSlowResponse : Duration::zero(),
                          [flight] { flight->finish(Flight::End::response); });
   };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 
 #include "sim/features/claims/round.h"
@@ -33,6 +34,7 @@ class StagedNetwork final : public real_client::Network {
   };
 
   Mishap choose_mishap(const api::Request& request);
+  void expect_early_claim(std::uint64_t earlier_claims);
   void deliver(Delivery delivery);
   ClientLink::Witness witness_for(const Delivery& delivery, TimePoint sent);
 
@@ -41,6 +43,8 @@ class StagedNetwork final : public real_client::Network {
   Round* round_ = nullptr;
   Transaction* transaction_ = nullptr;
   Mishap armed_ = Mishap::none;
+  std::uint64_t claims_sent_ = 0;
+  bool has_ticket_ = false;  // The client has received one for the transaction.
   bool has_sent_commit_ = false;
   bool has_sent_second_commit_ = false;
 };

@@ -5,7 +5,8 @@
 #include <string_view>
 
 #include "base/duration.h"
-#include "sim/features/causes/error_judge.h"
+#include "sim/clients/full_disks.h"
+#include "sim/features/client/messages.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
 
@@ -22,78 +23,76 @@ bool has_link_slower_than_steps(const Swarm& swarm) {
          Duration(timeout->second) < swarm.network.round_trip_max;
 }
 
-std::string_view header_in(const auto& headers, std::string_view name) {
-  for (const auto& [key, value] : headers)
-    if (key == name) return value;
-  return {};
-}
-
-// Returns the code of the first error, or "". Within a JSON string, the quotes would be escaped.
-std::string_view error_code_in(std::string_view body) {
-  constexpr std::string_view kMember = R"("code":")";
-  const std::size_t at = body.find(kMember);
-  if (at == std::string_view::npos) return {};
-  body.remove_prefix(at + kMember.size());
-  return body.substr(0, body.find('"'));
-}
-
 }  // namespace
 
-void CallWatch::begin_call() {
-  call_ = {};
+void CallWatch::begin_call(const client::Stream& stream) {
+  call_ = {.began = world_.now(), .earlier_success = last_success_};
+  repeats_.begin_call(stream);
 }
 
-// A forced recovery changes the cluster's ID before its first node has finished. The threads of a
-// process share that ID, so this thread can learn of the change without any request of its own.
-bool CallWatch::is_recovery_under_way() const {
-  return world_.raft_oracle().allows_recovery();
+bool CallWatch::has_trouble_since(TimePoint time) const {
+  return last_trouble_ >= time || causes_.has_met_recovery(time);
 }
 
-std::uint64_t CallWatch::troubles() const {
-  return troubles_ + world_.seen(Sign::recovered);
-}
-
-bool CallWatch::has_trouble_since(std::uint64_t earlier) const {
-  return troubles() != earlier || is_recovery_under_way();
+bool CallWatch::explains_lost_state(std::string_view text, TimePoint seen) const {
+  return has_trouble_since(seen) && causes_.explains(ErrorKind::aborted, text, seen);
 }
 
 void CallWatch::note_trouble() {
-  ++troubles_;
+  last_trouble_ = world_.now();
   call_.was_settled = false;
   if (!call_.first_trouble) call_.first_trouble = world_.now();
+}
+
+void CallWatch::note_request(std::size_t machine, const client::Request& request) {
+  causes_.note_request(machine);
+  repeats_.note_request(request);
 }
 
 void CallWatch::note_failure() {
   note_trouble();
   call_.calm.reset();
+  causes_.note_broken_connection();
+  repeats_.note_failure();
 }
 
-void CallWatch::note_response(const client::Request& request, const client::Answer& answer) {
-  if (header_in(answer.headers, "x-lockstep-node").empty()) return note_failure();
-  const std::string_view code = error_code_in(answer.body);
-  if (answer.status >= 400 || find_hrana_error(code) != nullptr ||
-      header_in(answer.headers, "x-lockstep-stream") == "lost")
+// A cancelled statement may leave no other trace than the loss of its stream.
+void CallWatch::note_interruption() {
+  last_trouble_ = world_.now();
+  causes_.note_broken_connection();
+}
+
+void CallWatch::note_response(const client::Request& request, const client::Answer& answer,
+                              Duration waited) {
+  const SeenResponse response(answer);
+  if (!response.is_of_node) return note_failure();
+  repeats_.note_response(request, response);
+  if (response.status >= 400 || find_hrana_error(response.code) != nullptr ||
+      response.has_lost_stream) {
     note_trouble();
-  const bool has_key = !header_in(request.headers, "Idempotency-Key").empty();
-  if (has_key) call_.was_settled = answer.status == 200 && code.empty();
-  if (has_key) call_.has_full_disk = code == "SQLITE_FULL";
-  if (header_in(answer.headers, "x-lockstep-replayed") == "true" &&
-      answer.body.starts_with(R"({"baton":null)")) {
+    causes_.note_error(response, waited);
+  }
+  const bool is_success = response.status == 200 && response.code.empty();
+  if (is_success && request.body.contains(R"("stmt":)")) last_success_ = world_.now() - waited;
+  const bool is_keyed = has_key(request);
+  if (is_keyed) call_.was_settled = is_success;
+  if (is_keyed) call_.has_full_disk = response.code == "SQLITE_FULL";
+  if (response.is_bare_replay) {
     call_.has_bare_replay = true;
     // If the client has sent the request only once, its node has lost the owner's response.
-    ++troubles_;
+    last_trouble_ = world_.now();
   }
-  call_.has_expired_key |= header_in(answer.headers, "x-lockstep-reason") == "key-expired";
-  if (call_.first_trouble) note_calm(has_key);
+  call_.has_expired_key |= response.reason == "key-expired";
+  if (call_.first_trouble) note_calm(is_keyed);
 }
 
-void CallWatch::note_calm(bool has_key) {
+void CallWatch::note_calm(bool is_keyed) {
   const std::optional<Term> term = undisturbed_term();
   if (!term) return call_.calm.reset();
   const LogIndex committed{world_.raft_oracle().committed().size()};
   if (!call_.calm || call_.calm->term != *term) call_.calm = {world_.now(), *term, committed};
   Calm& calm = *call_.calm;
-  if (has_key) ++calm.keyed_responses;
+  if (is_keyed) ++calm.keyed_responses;
   if (calm.keyed_responses < kCalmResponses || world_.now() - calm.since < kCalmSpan) return;
   for (std::size_t i = 0; i < world_.size(); ++i)
     if (world_.machine(i).node().applied() <= calm.committed) return;
@@ -113,32 +112,42 @@ std::optional<Term> CallWatch::undisturbed_term() const {
   return core.term();
 }
 
+// The manual lets a key be forgotten when it expires, and with its cluster or database. A client
+// learns of those two only with its next request.
+bool CallWatch::may_have_forgotten_key(std::string_view message) const {
+  const TimePoint since = call_.earlier_success;
+  if (causes_.has_met_recovery(since) &&
+      (call_.has_expired_key || message.contains("was replaced by")))
+    return true;
+  return call_.has_expired_key && (world_.swarm().expires_keys ||
+                                   world_.trace().causes().has_lasted(CauseKind::load, {}, since));
+}
+
 std::string CallWatch::objection_to_unknown(std::string_view message, Duration timeout) const {
   if (!call_.first_trouble) return "every request got a response without a failure of the cluster";
   if (call_.was_settled) return "the last response to its key was a success";
-  // The manual lets a key be forgotten when it expires, and with its cluster.
-  const bool is_replaced = (is_recovery_under_way() || world_.seen(Sign::recovered) > 0) &&
-                           message.contains("was replaced by");
-  if ((call_.has_expired_key || is_replaced) &&
-      excluded("unknown outcomes of keys that may be forgotten"))
+  if (may_have_forgotten_key(message) && excluded("unknown outcomes of keys that may be forgotten"))
     return "";
+  const auto is_explained = [&](ErrorKind kind) {
+    return causes_.explains(kind, message, call_.began);
+  };
   // The client can rule out a late commit only by storing its key, which a full disk prevents.
-  if (call_.has_full_disk && excluded("unknown outcomes of keys that cannot be stored")) return "";
+  if (call_.has_full_disk && may_have_met_full_disk(world_, call_.began) &&
+      excluded("unknown outcomes of keys that cannot be stored"))
+    return "";
   if (const Duration lasted = world_.now() - *call_.first_trouble; lasted < timeout)
     return fmt::format("it gave up {} after its first failure; expected {}", to_string(lasted),
                        to_string(timeout));
   // Over such a link, each attempt of a follower times out before the leader's reply can arrive.
   if (has_link_slower_than_steps(world_.swarm()) &&
       message.contains("timed out waiting for the leader's response") &&
-      excluded("steps whose timeout is shorter than a round trip")) {
-    world_.part<ErrorJudge>().judge(
-        {.kind = ErrorKind::slow_steps, .text = message, .since = *call_.first_trouble});
+      is_explained(ErrorKind::slow_steps) &&
+      excluded("steps whose timeout is shorter than a round trip"))
     return "";
-  }
   if (call_.worked_since)
     return fmt::format("from {} s on, it reached a cluster that committed other writes for {}",
                        seconds_text(*call_.worked_since), to_string(kCalmSpan));
-  return "";
+  return is_explained(ErrorKind::unknown_outcome) ? "" : "no fault explains its failures";
 }
 
 }  // namespace lockstep::sim::real_client

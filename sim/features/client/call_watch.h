@@ -1,31 +1,40 @@
 // CallWatch follows what the network and the cluster do to the calls of one thread, and decides
-// from that alone whether an unknown outcome had a cause.
+// whether an unknown outcome or a loss of state is explained. The errors that the thread has seen
+// only narrow that decision, which always needs a recorded cause too.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "client/http.h"
+#include "sim/features/client/repeat_oracle.h"
+#include "sim/features/client/thread_causes.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim::real_client {
 
 class CallWatch {
  public:
-  explicit CallWatch(World& world) : world_(world) {}
+  explicit CallWatch(World& world) : world_(world), causes_(world), repeats_(world) {}
 
-  void begin_call();
+  void begin_call(const client::Stream& stream);
+  void note_request(std::size_t machine, const client::Request& request);
   // An attempt to connect, or a request, has got no whole response.
   void note_failure();
-  void note_response(const client::Request& request, const client::Answer& answer);
+  void note_response(const client::Request& request, const client::Answer& answer, Duration waited);
+  // The program has interrupted a call, or has given its stream up.
+  void note_interruption();
 
-  // The number of failures so far, of responses that report a failure of the cluster, and of nodes
-  // that have finished a forced recovery.
-  [[nodiscard]] std::uint64_t troubles() const;
-  // Whether a connection may have lost its state since troubles() returned `earlier`.
-  [[nodiscard]] bool has_trouble_since(std::uint64_t earlier) const;
+  [[nodiscard]] RepeatOracle& repeats() { return repeats_; }
+  [[nodiscard]] const ThreadCauses& causes() const { return causes_; }
+  [[nodiscard]] TimePoint call_began() const { return call_.began; }
+  // Whether a request has failed or was interrupted since then, or the cluster was replaced.
+  [[nodiscard]] bool has_trouble_since(TimePoint time) const;
+  // Whether a connection may have lost state that it still had at `seen`. `text` is for a report.
+  [[nodiscard]] bool explains_lost_state(std::string_view text, TimePoint seen) const;
   // The call has got a stored response without a baton.
   [[nodiscard]] bool has_bare_replay() const { return call_.has_bare_replay; }
   // Returns why the call must not now end with the `message` of an unknown outcome, or "". The
@@ -41,6 +50,8 @@ class CallWatch {
     std::uint64_t keyed_responses = 0;
   };
   struct Call {
+    TimePoint began = {};
+    TimePoint earlier_success = {};  // See `last_success_`.
     std::optional<TimePoint> first_trouble = {};
     std::optional<Calm> calm = {};
     std::optional<TimePoint> worked_since = {};  // The beginning of a long calm with commits.
@@ -50,14 +61,17 @@ class CallWatch {
     bool has_bare_replay = false;
   };
 
-  [[nodiscard]] bool is_recovery_under_way() const;
+  [[nodiscard]] bool may_have_forgotten_key(std::string_view message) const;
   void note_trouble();
-  void note_calm(bool has_key);
+  void note_calm(bool is_keyed);
   [[nodiscard]] std::optional<Term> undisturbed_term() const;
 
   World& world_;
+  ThreadCauses causes_;
+  RepeatOracle repeats_;
   Call call_;
-  std::uint64_t troubles_ = 0;
+  std::optional<TimePoint> last_trouble_;
+  TimePoint last_success_;  // When the last request was sent that ran statements without an error.
 };
 
 }  // namespace lockstep::sim::real_client

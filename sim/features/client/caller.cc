@@ -43,17 +43,23 @@ Caller::Caller(World& world, client::Cluster& cluster, CallWatch& watch, Program
       rng_(rng),
       interruptions_per_100_(one_of(rng_, {0U, 5U, 15U})),
       silence_(draw_silence(rng_, program)),
-      stream_(std::in_place, cluster) {}
+      stream_(std::in_place, cluster),
+      state_(std::in_place, world, watch) {}
 
 void Caller::reconnect() {
   stream_->close();  // The destructor must have nothing to wait for.
   stream_.emplace(cluster_);
-  troubles_at_start_ = watch_.troubles();
+  state_.emplace(world_, watch_);
 }
 
 void Caller::reset() {
   stream_->close(stream_->pragmas());
-  troubles_at_start_.reset();
+  watch_.note_interruption();
+}
+
+void Caller::abandon() {
+  stream_->abandon();
+  watch_.note_interruption();
 }
 
 Told Caller::run(std::span<const hrana::Statement> statements) {
@@ -99,7 +105,7 @@ Told Caller::call(std::span<const client::Statement> statements) {
     told.seen.push_back(describes ? seen_description(result) : seen_result(std::move(result)));
   };
   if (stream_->state() != client::Stream::State::failed) failure_.reset();
-  watch_.begin_call();
+  watch_.begin_call(*stream_);
   draw_interruption();
   client::Outcome outcome;
   try {
@@ -116,14 +122,18 @@ Told Caller::call(std::span<const client::Statement> statements) {
                 {"text", fmt::format("{:.60}: {} {}", statements.front().sql, outcome.code.text(),
                                      outcome.message)}});
   classify(outcome, told);
-  if (!told.is_abandoned)
+  if (told.is_abandoned || ClientThread::current()->is_stopped()) watch_.note_interruption();
+  if (!told.is_abandoned) {
     judge(outcome, told, options, statements[std::min(told.succeeded, statements.size() - 1)].sql);
-  told.lacks_counters = watch_.has_bare_replay();
+    if (outcome) state_->judge_success(statements, told.seen.back(), stream_->counters());
+    watch_.repeats().end_call(outcome, options.timeout);
+  }
+  told.lacks_counters =
+      watch_.has_bare_replay() &&
+      watch_.explains_lost_state("a stored response has no baton", watch_.call_began());
   if (!outcome && !failure_) failure_ = outcome.kind;
-  // A cancelled statement may leave no other trace than the loss of its stream.
-  if (told.is_abandoned || ClientThread::current()->is_stopped()) troubles_at_start_.reset();
   ClientThread::current()->clear_interruption();
-  if (told.is_abandoned) stream_->abandon();
+  if (told.is_abandoned) abandon();
   return told;
 }
 
@@ -164,20 +174,13 @@ void Caller::judge(const client::Outcome& outcome, const Told& told,
   if (outcome) return;
   expect("unexpected response", !is_unexpected_code(outcome.code.text()),
          "the error is not one that a valid call can get");
+  if (told.is_refused || told.has_lost_objects) state_->judge_loss(outcome);
   // A failed transaction repeats its error until it is ended.
   if (failure_ == outcome.kind) return;
-  constexpr Rule kCauseRule{"transaction error without a cause"};
   const bool is_stopped = ClientThread::current()->is_stopped();
   if (outcome.kind == OutcomeKind::cancelled)
-    expect(kCauseRule, is_stopped || options.waiting.silence, "the caller has not cancelled it");
-  if (told.is_refused || told.has_lost_objects) {
-    // The server's errors count as trouble. The ledger of causes judges each of them by itself.
-    const bool has_cause = is_stopped || !troubles_at_start_
-                               ? excluded("state lost after a cancellation or a reset")
-                               : watch_.has_trouble_since(*troubles_at_start_) &&
-                                     excluded("state lost after a failed request");
-    expect(kCauseRule, has_cause, "the connection lost its state, although no request has failed");
-  }
+    expect("transaction error without a cause", is_stopped || options.waiting.silence,
+           "the caller has not cancelled it");
   if (outcome.kind != OutcomeKind::unknown) return;
   const Duration timeout =
       std::min({options.timeout, is_stopped ? kCancelSettleTime : options.timeout,

@@ -13,6 +13,7 @@
 #include "sim/clients/hrana/call.h"
 #include "sim/features/client/call_watch.h"
 #include "sim/features/client/client_thread.h"
+#include "sim/features/client/state_oracle.h"
 #include "sim/features/sql/unit.h"
 
 namespace lockstep::sim::real_client {
@@ -32,7 +33,7 @@ struct Told {
   bool is_refused = false;  // The client did not send it, because it had lost some state.
   bool is_abandoned = false;
   bool has_lost_objects = false;
-  bool lacks_counters = false;  // The response was a stored one without the stream's counters.
+  bool lacks_counters = false;  // A fault has led to a stored response without the counters.
 
   [[nodiscard]] bool is_ok() const { return kind == client::Outcome::Kind::success; }
   [[nodiscard]] bool has_sql_error() const { return seen.size() > succeeded; }
@@ -46,10 +47,13 @@ class Caller {
 
   [[nodiscard]] Program program() const { return program_; }
   [[nodiscard]] client::Stream& stream() { return *stream_; }
+  [[nodiscard]] CallWatch& watch() { return watch_; }
   // Closes the stream, and makes a new one.
   void reconnect();
   // Works like Stream::close(), and keeps the PRAGMAs.
   void reset();
+  // Calls Stream::abandon(), which loses the TEMP objects.
+  void abandon();
   // Whether the following calls have the option `fixed-time`.
   void ask_for_fixed_time(bool asks) { wants_fixed_time_ = asks; }
 
@@ -74,8 +78,7 @@ class Caller {
   const std::optional<Duration> silence_;  // The shell's option -t.
   bool wants_fixed_time_ = false;
   std::optional<client::Stream> stream_;
-  // While the watch has this many troubles, the stream has no reason to lose any state.
-  std::optional<std::uint64_t> troubles_at_start_ = 0;
+  std::optional<StateOracle> state_;
   std::optional<client::Outcome::Kind> failure_;  // Of the call that has failed the transaction.
 };
 

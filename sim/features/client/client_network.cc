@@ -30,7 +30,10 @@ ClientNetwork::ClientNetwork(World& world, Rng rng, Duration node_timeout, Durat
 
 std::vector<HostPort> ClientNetwork::draw_addresses() {
   if (rng_.chance(1, 6)) return {{kBalancerHost, kHttpPort}};
-  const std::size_t count = rng_.chance(1, 8) ? 1 : world_.size();
+  return draw_node_addresses(rng_.chance(1, 8) ? 1 : world_.size());
+}
+
+std::vector<HostPort> ClientNetwork::draw_node_addresses(std::size_t count) {
   const std::size_t first = rng_.below(world_.size());
   std::vector<HostPort> addresses;
   addresses.reserve(count);

@@ -26,6 +26,7 @@ class ClientNetwork final : public Network {
 
   // Returns those of all nodes, of one node, or of a load balancer.
   std::vector<HostPort> draw_addresses();
+  std::vector<HostPort> draw_node_addresses(std::size_t count);
   std::size_t route(const HostPort& address) override;
   [[nodiscard]] bool is_silent(std::size_t machine) const override;
   std::shared_ptr<Flight> send(std::size_t machine, api::Request request) override;

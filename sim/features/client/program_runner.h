@@ -23,14 +23,20 @@ class ProgramRunner final : public generated::Runner {
   [[nodiscard]] bool sets_quoting() const;
   void open();
   void run_any_program();
+  void run_drawn_program();
+  [[nodiscard]] generated::StatementList state_queries() const;
+  void read_state();
+  void read_total_changes();
   void run_statement(const hrana::Statement& statement);
   void run_batch();
-  void change_setting();
+  hrana::Statement draw_query();
+  hrana::Statement draw_setting();
   void change_object();
   void run_transaction();
+  void run_with_failing_commit();
   void run_read_transaction();
   void run_with_hidden_counter();
-  void send_transaction(generated::StatementList statements);
+  void send_transaction(generated::StatementList statements, generated::StatementList sequel = {});
 
   World& world_;
   const Program program_;

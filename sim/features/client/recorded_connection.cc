@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -35,6 +36,12 @@ bool has_written(const Unit& unit) {
 }
 
 }  // namespace
+
+bool RecordedConnection::has_foreign_keys() const {
+  for (const hrana::Statement& each : settings_ | std::views::reverse)
+    if (each.sql.contains("foreign_keys")) return !each.sql.contains('0');
+  return false;
+}
 
 void RecordedConnection::reconnect() {
   caller_.reconnect();
@@ -132,6 +139,7 @@ void RecordedConnection::note_state(Unit& unit, const Told& told) {
 
 bool RecordedConnection::run(StatementList statements) {
   const std::size_t first = units_.size();
+  counter_seen_ = world_.now();
   total_at_start_ = caller_.stream().counters().total_changes;
   for (hrana::Statement& each : statements) {
     Unit& unit = new_unit();
@@ -184,15 +192,19 @@ void RecordedConnection::pause(bool keeps_alive) {
   }
 }
 
+void RecordedConnection::prepare_transaction(StatementList& statements, const Unit& unit) const {
+  for (hrana::Statement& each : statements) prepare(each, unit);
+  if (statements.back().may_commit()) statements.back().sql += unit.tag();
+}
+
 void RecordedConnection::run_transaction(StatementList statements, const TransactionStyle& style) {
   Unit& unit = new_unit();
   unit.commits_alone = true;
   unit.wants_fixed_time = style.wants_fixed_time;
   caller_.ask_for_fixed_time(style.wants_fixed_time);
   total_at_start_ = caller_.stream().counters().total_changes;
-  for (hrana::Statement& each : statements) prepare(each, unit);
+  prepare_transaction(statements, unit);
   is_unused_ = false;
-  if (statements.back().may_commit()) statements.back().sql += unit.tag();
   std::span<const hrana::Statement> rest = statements;
   if (style.begins_later) {
     caller_.stream().begin_later(client_statement(rest.front()));
@@ -200,26 +212,62 @@ void RecordedConnection::run_transaction(StatementList statements, const Transac
     record(unit, rest.front(), {.seen = {no_rows}}, 0);
     rest = rest.subspan(1);
   }
-  for (bool goes_on = true; goes_on && !rest.empty();) {
+  const std::uint64_t repeats = caller_.watch().repeats().repeats();
+  const auto has_committed = [&unit] { return unit.acknowledged != TimePoint{}; };
+  if (run_all(unit, rest, style) && !style.sequel.empty()) {
+    StatementList sequel = style.sequel;
+    prepare_transaction(sequel, unit);
+    run_all(unit, sequel, style);
+    if (has_committed()) world_.trace().count(Sign::commit_after_failed_commit);
+  }
+  if (const RepeatOracle& seen = caller_.watch().repeats();
+      has_committed() && seen.repeats() > repeats && seen.is_claimed() &&
+      world_.seen(Sign::claimed_program) == 0)
+    world_.trace().count(Sign::claimed_program);
+  caller_.ask_for_fixed_time(false);
+  caller_.stream().rollback();
+  // The next unit could not start from the TEMP objects that this one may have changed.
+  if (std::ranges::any_of(statements, changes_objects)) reconnect();
+}
+
+// Returns whether the transaction is still open after the last statement.
+bool RecordedConnection::run_all(Unit& unit, std::span<const hrana::Statement> rest,
+                                 const TransactionStyle& style) {
+  CallWatch& watch = caller_.watch();
+  while (!rest.empty()) {
     pause(style.keeps_alive);
     // A client takes no counters to the cluster that has replaced its own.
-    if (style.hides_counter &&
-        (world_.raft_oracle().allows_recovery() || world_.seen(Sign::recovered) > 0))
-      break;
+    if (style.hides_counter && watch.causes().has_met_recovery(counter_seen_) &&
+        excluded("hidden counters after a forced recovery"))
+      return false;
+    const std::uint64_t repeats = watch.repeats().repeats();
     // The statement after BEGIN takes the snapshot. An earlier description is a read of its own.
     if (unit.steps.size() <= 1) unit.oldest = committed();
     const bool is_sql = rest.front().role == Role::read || rest.front().role == Role::write;
     if (style.describes && is_sql && rng_.chance(1, 3)) {
       const bool is_unsent = unit.steps.size() == 1 && unit.steps[0].statement.role == Role::begin;
-      if (!describe_in(is_unsent ? new_unit() : unit, rest.front())) break;
+      if (!describe_in(is_unsent ? new_unit() : unit, rest.front())) return false;
     }
-    goes_on =
-        run_in(unit, rest, std::min<std::size_t>(rest.size(), rng_.between(1, style.batch_max)));
+    if (!run_in(unit, rest, std::min<std::size_t>(rest.size(), rng_.between(1, style.batch_max))))
+      return false;
+    if (watch.repeats().repeats() > repeats && !read_state_after_repeat(unit, style.state_queries))
+      return false;
   }
-  caller_.ask_for_fixed_time(false);
-  caller_.stream().rollback();
-  // The next unit could not start from the TEMP objects that this one may have changed.
-  if (std::ranges::any_of(statements, changes_objects)) reconnect();
+  return true;
+}
+
+// Returns false if the transaction cannot go on.
+bool RecordedConnection::read_state_after_repeat(Unit& unit, const StatementList& queries) {
+  const auto is_savepoint = [](const UnitStep& step) {
+    return step.statement.role == Role::savepoint;
+  };
+  if (caller_.watch().repeats().is_claimed() && std::ranges::any_of(unit.steps, is_savepoint))
+    world_.trace().count(Sign::claimed_savepoint);
+  // A transaction that has read its state is harder to repeat again.
+  if (rng_.chance(1, 3)) return true;
+  for (std::span<const hrana::Statement> rest = queries; !rest.empty();)
+    if (!run_in(unit, rest, 1)) return false;
+  return true;
 }
 
 // Runs some statements of `rest`, and removes them. Returns false if the transaction cannot go on.

@@ -24,6 +24,10 @@ class RecordedConnection {
     bool describes = false;      // Some statements are prepared before they run.
     bool keeps_alive = false;    // In pauses.
     bool hides_counter = false;  // It calls last_insert_rowid() where the client cannot see that.
+    // These run after each call in which the client has repeated the transaction.
+    generated::StatementList state_queries = {};
+    // These follow if the last statement fails and leaves the transaction open.
+    generated::StatementList sequel = {};
   };
 
   // The references outlive it.
@@ -34,11 +38,12 @@ class RecordedConnection {
   // A new connection has no settings. The program must set foreign_keys before it runs SQL.
   [[nodiscard]] bool is_new() const { return settings_.empty(); }
   [[nodiscard]] bool has_object() const { return object_.has_value(); }
+  [[nodiscard]] bool has_foreign_keys() const;
   void reconnect();
   void reset();
 
   void set_later(const hrana::Statement& setting);
-  // The statements are PRAGMAs, or create a TEMP object named gen_temp.
+  // Records no unit. The statements are PRAGMAs or queries, or create the TEMP object gen_temp.
   void set(const generated::StatementList& settings);
   void drop_object();
   // Runs the statements with one call, in autocommit mode. Returns whether all have succeeded.
@@ -58,6 +63,10 @@ class RecordedConnection {
   void note_settings(std::span<const hrana::Statement> statements, const Told& told,
                      bool is_in_transaction);
   bool describe_in(generated::Unit& unit, const hrana::Statement& statement);
+  void prepare_transaction(generated::StatementList& statements, const generated::Unit& unit) const;
+  bool run_all(generated::Unit& unit, std::span<const hrana::Statement> rest,
+               const TransactionStyle& style);
+  bool read_state_after_repeat(generated::Unit& unit, const generated::StatementList& queries);
   bool run_in(generated::Unit& unit, std::span<const hrana::Statement>& rest, std::size_t count);
   void check_failed_transaction(const generated::Unit& unit);
 
@@ -68,6 +77,7 @@ class RecordedConnection {
   Rng rng_;
   generated::StatementList settings_;
   std::optional<hrana::Statement> object_;  // The statement that has created gen_temp.
+  TimePoint counter_seen_;                  // When the last call of run() began.
   bool is_unused_ = true;                   // SQL's total_changes() then starts at 0.
   std::int64_t total_at_start_ = 0;         // Of the newest transaction or statement.
 };

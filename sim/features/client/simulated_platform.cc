@@ -64,6 +64,7 @@ class SimulatedPlatform::Connection final : public client::Transport {
 
   Result<client::Answer> exchange(const client::Request& request, const client::Patience& patience,
                                   const client::Receiver& receiver) override {
+    platform_.watch().note_request(machine_, request);
     flight_ = platform_.network_.send(machine_, node_request(request));
     Result<client::Answer> answer = receive(request, patience, receiver);
     if (!answer) platform_.watch().note_failure();
@@ -85,11 +86,12 @@ class SimulatedPlatform::Connection final : public client::Transport {
 
   Result<client::Answer> receive(const client::Request& request, const client::Patience& patience,
                                  const client::Receiver& receiver) {
+    const TimePoint sent = platform_.now();
     TRY_ASSIGN(const bool was_stopped, await_end(patience));
     if (flight_->end == Flight::End::reset) return fail(Errc::unknown, std::strerror(ECONNRESET));
     const bool is_whole = flight_->end == Flight::End::response;
     client::Answer answer = client_answer(std::move(flight_->response));
-    if (is_whole) platform_.watch().note_response(request, answer);
+    if (is_whole) platform_.watch().note_response(request, answer, platform_.now() - sent);
     if (receiver && answer.status == 200) {
       const std::string body = std::exchange(answer.body, {});
       const std::size_t cut = platform_.rng_.below(body.size() + 1);

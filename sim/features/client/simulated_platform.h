@@ -24,6 +24,8 @@ class SimulatedPlatform final : public client::Platform {
 
   // Each thread that uses the platform needs a watch, which is told about its attempts.
   void add_thread(const ClientThread& thread, CallWatch& watch);
+  // From now on, the threads belong to a child process. Its parent does nothing more.
+  void fork() { ++process_id_; }
 
   Result<std::unique_ptr<client::Transport>> connect(const HostPort& address,
                                                      const client::Patience& patience,
@@ -32,7 +34,7 @@ class SimulatedPlatform final : public client::Platform {
   void sleep(Duration span, int stop) override;
   bool is_stopped(int stop) override;
   std::array<std::uint64_t, 2> random_bits() override { return {rng_.next(), rng_.next()}; }
-  std::int64_t process_id() override { return 1; }
+  std::int64_t process_id() override { return process_id_; }
   client::Waiter* waiter() override { return nullptr; }
   void lock() override;
   void unlock() override;
@@ -46,6 +48,7 @@ class SimulatedPlatform final : public client::Platform {
   World& world_;
   Network& network_;
   Rng rng_;
+  std::int64_t process_id_ = 1;
   bool is_locked_ = false;
   std::vector<std::pair<const ClientThread*, CallWatch*>> watches_;
 };

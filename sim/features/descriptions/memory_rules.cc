@@ -8,7 +8,7 @@ std::string_view MemoryRules::objection(const Text& text, bool describes,
   if (connection.has_temp_table) return "its connection has a TEMP table";
   if (text.kind == Text::Kind::pragma) return "the PRAGMA reads the database";
   if (describes) {
-    if (inspected_.contains(text.sql))
+    if (is_inspected(text) && !has_small_cache_)
       return "the program reads its types, or the columns of its *, before a step";
     return proven_.contains(text.sql) ? "" : "the text has not run, or was in doubt afterwards";
   }

@@ -28,6 +28,9 @@ struct ConnectionFacts {
 
 class MemoryRules {
  public:
+  // A small cache may also drop its note that a text must not be remembered.
+  explicit MemoryRules(bool has_small_cache) : has_small_cache_(has_small_cache) {}
+
   void note_success(const Text& text) { proven_.insert(text.sql); }
   // The statement has failed to compile at a step, or was finalized without one.
   void note_doubt(const Text& text) { proven_.erase(text.sql); }
@@ -43,11 +46,13 @@ class MemoryRules {
     return pragma_answers_[{text.sql, describes}];
   }
 
+  [[nodiscard]] bool is_inspected(const Text& text) const { return inspected_.contains(text.sql); }
   // Returns why the call needs a request, or "".
   [[nodiscard]] std::string_view objection(const Text& text, bool describes,
                                            const ConnectionFacts& connection) const;
 
  private:
+  const bool has_small_cache_;
   std::set<std::string> proven_;
   std::set<std::string> inspected_;
   std::map<std::pair<std::string, bool>, std::string> pragma_answers_;

@@ -48,7 +48,8 @@ PreparingProcess::PreparingProcess(World& world, const Rng& rng, TimePoint until
     : network(world, rng.derive("network"), kNodeTimeout / 4, kNodeTimeout / 4, until),
       platform(world, network, rng.derive("platform")),
       cluster({.hosts = network.draw_addresses(), .node_timeout = kNodeTimeout}, platform),
-      cache(platform) {}
+      has_small_cache(rng.derive("cache").chance(1, 4)),
+      cache(platform, has_small_cache ? 6'000 : std::size_t{4} << 20U) {}
 
 PreparingConnection::PreparingConnection(World& world, PreparingProcess& process,
                                          SchemaHistory& history, Rng rng,
@@ -87,7 +88,28 @@ void PreparingConnection::act(std::uint64_t calls_per_migration) {
   if (percent < 2) return reconnect();
   if (percent < 8) return change_connection();
   if (percent < 20) return run_transaction();
+  if (percent < 25) return prepare_twice();
   use_statements();
+}
+
+// After its first step, the process must remember a text for as long as nothing changes.
+void PreparingConnection::prepare_twice() {
+  const std::optional<std::size_t> period = history_.quiet_period();
+  const TimePoint began = world_.now();
+  std::optional<Handle>& handle = handles_.front();
+  finalize(handle);
+  prepare(handle);
+  if (!handle) return;
+  const Text& text = *handle->text;
+  const bool was_described = handle->remembered.empty();
+  step(*handle);
+  if (!was_described || !handle->prepared.has_succeeded() || text.kind == Text::Kind::pragma ||
+      has_had_temp_table_ || process_.has_small_cache || process_.rules.is_inspected(text) ||
+      !period || history_.quiet_period() != period || watch_.has_trouble_since(began))
+    return;
+  const bool has_sent = ask(text, client::Statement::preparing(text.sql)).has_sent;
+  expect("description not remembered", text, true,
+         has_sent ? "it sent a request, although the text had just run" : "");
 }
 
 void PreparingConnection::use_statements() {
@@ -120,8 +142,13 @@ void PreparingConnection::run_transaction() {
     use_statements();
   }
   execute(one_of(rng_, {"COMMIT", "ROLLBACK"}));
+  end_transaction();
+}
+
+void PreparingConnection::end_transaction() {
   facts_.is_in_transaction = has_writer_ = false;
   snapshot_since_.reset();
+  steps_.clear();
 }
 
 void PreparingConnection::migrate() {
@@ -151,14 +178,14 @@ void PreparingConnection::migrate() {
   history_.end_migration(*std::exchange(own_schema_, nullptr), has_committed);
   if (is_broken) throw Broken{};
   if (*has_committed) seen_since_ = history_.now(false);
-  facts_.is_in_transaction = has_writer_ = false;
-  snapshot_since_.reset();
+  end_transaction();
 }
 
 void PreparingConnection::change_connection() {
   if (facts_.has_temp_table || rng_.chance(1, 4)) {
     execute(facts_.has_temp_table ? kDropTempTable : kCreateTempTable);
     facts_.has_temp_table = !facts_.has_temp_table;
+    has_had_temp_table_ = true;
   } else if (rng_.chance(1, 6)) {
     execute("PRAGMA defer_foreign_keys = 1");
     facts_.has_deferred_keys = true;
@@ -175,8 +202,8 @@ void PreparingConnection::reconnect() {
   if (own_schema_ != nullptr) history_.end_migration(*std::exchange(own_schema_, nullptr), false);
   stream_.emplace(process_.cluster, &process_.cache);
   facts_ = {};
-  has_writer_ = false;
-  snapshot_since_.reset();
+  has_had_temp_table_ = false;
+  end_transaction();
   for (std::size_t i = 0; i < settings_.size(); ++i) {
     settings_.at(i) = fmt::format("PRAGMA {}=0", kSettingNames.at(i));
     stream_->set_later(client::Statement(settings_.at(i)));
@@ -257,10 +284,11 @@ PreparingConnection::Returned PreparingConnection::send(
                Trace::kCluster, {{"text", first.sql}});
   const std::uint64_t events = world_.queue().events_run();
   Returned returned;
-  watch_.begin_call();
+  watch_.begin_call(*stream_);
   returned.outcome = stream_->run(
       statements, [&](client::StatementResult&& result) { returned.result = std::move(result); },
       {.timeout = kCallTimeout});
+  watch_.repeats().end_call(returned.outcome, kCallTimeout);
   returned.has_sent = world_.queue().events_run() != events;
   facts_.has_response |= returned.has_sent;
   if (trace.enabled())
@@ -303,6 +331,13 @@ PreparingConnection::Returned PreparingConnection::ask(const Text& text,
   return returned;
 }
 
+// A transaction has one snapshot. It moves to a later state only if all its results stay the same.
+bool PreparingConnection::fits_earlier_steps(SchemaHistory::Schema& schema) const {
+  return std::ranges::all_of(steps_, [&schema](const Answered& each) {
+    return SchemaHistory::answer(schema, each.question) == each.answer;
+  });
+}
+
 void PreparingConnection::judge(const Text& text, bool describes, const std::string& answer,
                                 bool has_sent) {
   std::vector<std::string> allowed;
@@ -318,7 +353,8 @@ void PreparingConnection::judge(const Text& text, bool describes, const std::str
     for (SchemaHistory::Schema* const schema :
          own_schema_ != nullptr ? SchemaHistory::Schemas{own_schema_}
                                 : history_.possible(seen_since_, has_sent && is_on_writer()))
-      allowed.push_back(SchemaHistory::answer(*schema, question));
+      if (fits_earlier_steps(*schema)) allowed.push_back(SchemaHistory::answer(*schema, question));
+    if (facts_.is_in_transaction && !describes) steps_.push_back({std::move(question), answer});
   }
   expect("prepared statement differs from plain SQLite", text, describes,
          std::ranges::count(allowed, answer) > 0

@@ -9,6 +9,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "client/stream/prepared_text.h"
 #include "client/stream/stream.h"
@@ -26,8 +27,9 @@ struct PreparingProcess {
   real_client::ClientNetwork network;
   real_client::SimulatedPlatform platform;
   client::Cluster cluster;
+  const bool has_small_cache;  // It holds only a few texts.
   client::StatementCache cache;
-  MemoryRules rules;
+  MemoryRules rules{has_small_cache};
 };
 
 class PreparingConnection {
@@ -52,12 +54,18 @@ class PreparingConnection {
     client::StatementResult result = {};
     bool has_sent = false;
   };
+  struct Answered {
+    Question question;
+    std::string answer;
+  };
   // The call has failed for another reason than its SQL, and the program opens a new connection.
   struct Broken {};
 
   void act(std::uint64_t calls_per_migration);
   void use_statements();
+  void prepare_twice();
   void run_transaction();
+  void end_transaction();
   void migrate();
   void change_connection();
   void reconnect();
@@ -71,6 +79,7 @@ class PreparingConnection {
   Returned send(std::span<const client::Statement> statements);
   void execute(const std::string& sql);
   Returned ask(const Text& text, const client::Statement& statement);
+  [[nodiscard]] bool fits_earlier_steps(SchemaHistory::Schema& schema) const;
   void judge(const Text& text, bool describes, const std::string& answer, bool has_sent);
   void expect(PlacedRule rule, const Text& text, bool describes, const std::string& objection);
   [[nodiscard]] bool is_on_writer() const { return has_writer_ || facts_.has_temp_table; }
@@ -87,7 +96,9 @@ class PreparingConnection {
   ConnectionFacts facts_;
   std::array<std::string, 2> settings_;
   Tick seen_since_ = 0;  // The last statement or description may have seen this old a schema.
-  // These three describe the current transaction.
+  bool has_had_temp_table_ = false;
+  // These four describe the current transaction.
+  std::vector<Answered> steps_;
   std::optional<Tick> snapshot_since_;
   bool has_writer_ = false;
   SchemaHistory::Schema* own_schema_ = nullptr;

@@ -3,6 +3,7 @@
 // from the client's cache.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <deque>
 #include <limits>
@@ -63,6 +64,11 @@ class SchemaHistory {
   // Returns the `since` of a call that starts now. The writer reads without a quorum.
   [[nodiscard]] Tick now(bool is_on_writer) const {
     return is_on_writer ? partitioned_since_.value_or(clock_) : clock_;
+  }
+  // Returns the number of schemas so far, or nothing during a migration or a partition. While it
+  // stays the same, all calls see one schema.
+  [[nodiscard]] std::optional<std::size_t> quiet_period() const {
+    return is_migrating_ || partitioned_since_ ? std::nullopt : std::optional(schemas_.size());
   }
   [[nodiscard]] Schemas possible(Tick since, bool includes_lost) const;
   // Returns answer_text() of plain SQLite's outcome.

@@ -44,6 +44,11 @@ class FixedTimeDrill : public Drill {
   bool disturb() {
     world_.run_for(draw_between(rng_, milliseconds(200), seconds(2)));
     if (!world_.leader()) return restore();
+    // The leader's clock may go back or ahead while transactions have their time.
+    if (rng_.chance(1, 4)) {
+      world_.machine(leader()).jump_wall(one_of(rng_, {-2'000, -50, 50, 2'000}));
+      return true;
+    }
     const std::uint64_t choice = rng_.below(4);
     if (choice == 0) {
       world_.transfer_leadership(leader());

@@ -1,6 +1,7 @@
 // A drill in which three real clients run transactions that read the clock, most of them with the
 // option `fixed-time`. The clients stall, so that their transactions are suspended and repeated.
-// Meanwhile leaders crash, are cut off and hand over, and the clients' connections fail.
+// Meanwhile leaders crash, are cut off and hand over, their clocks jump, and the clients'
+// connections fail.
 #pragma once
 
 #include "base/rng.h"

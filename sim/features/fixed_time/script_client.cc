@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <array>
 #include <span>
 #include <string>
 #include <vector>
@@ -45,14 +46,13 @@ void ScriptClient::run(Script& script) {
   script.began = world_.now();
   script.term = world_.raft_oracle().committed().back().term;
   client::Outcome outcome;
-  watch_.begin_call();
   if (script.has_temp_table)
-    outcome = stream_.run(client::Statement("CREATE TEMP TABLE ft_temp(v)"));
+    outcome = call(std::array{client::Statement("CREATE TEMP TABLE ft_temp(v)")}, {}, {});
   if (outcome) outcome = run_steps(script, options);
   if (outcome) {
     pause();
     script.commit_called = world_.now();
-    outcome = stream_.run(client::Statement(script.statements().back()), {}, options);
+    outcome = call(std::array{client::Statement(script.statements().back())}, {}, options);
     if (outcome) script.end = Script::End::committed;
     if (outcome.kind == Kind::unknown) script.end = Script::End::unknown;
   }
@@ -62,7 +62,18 @@ void ScriptClient::run(Script& script) {
     world_.violations().report(world_.now(), "unexpected response",
                                fmt::format("the real client ran {}, which is valid. It reported {}",
                                            script.statements(), outcome.message));
-  stream_.close();
+  // Neither the option nor the time must last into the next transaction of the same stream.
+  if (script.has_temp_table || rng_.chance(1, 4)) return stream_.close();
+  stream_.rollback();
+}
+
+client::Outcome ScriptClient::call(std::span<const client::Statement> statements,
+                                   const client::Stream::Receiver& receiver,
+                                   const client::CallOptions& options) {
+  watch_.begin_call(stream_);
+  client::Outcome outcome = stream_.run(statements, receiver, options);
+  watch_.repeats().end_call(outcome, options.timeout);
+  return outcome;
 }
 
 // The BEGIN travels with the first step, as that of the shell does.
@@ -81,7 +92,7 @@ client::Outcome ScriptClient::run_steps(Script& script, const client::CallOption
       ++done;
     };
     client::Outcome outcome =
-        stream_.run(std::span(statements).subspan(1 + done, count), receive, options);
+        call(std::span(statements).subspan(1 + done, count), receive, options);
     if (!outcome) return outcome;
     judge_confirmation(script, done);
   }

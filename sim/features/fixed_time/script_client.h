@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <span>
 
 #include "client/stream/stream.h"
 #include "sim/features/client/client_network.h"
@@ -21,6 +22,9 @@ class ScriptClient {
 
  private:
   void run(Script& script);
+  client::Outcome call(std::span<const client::Statement> statements,
+                       const client::Stream::Receiver& receiver,
+                       const client::CallOptions& options);
   client::Outcome run_steps(Script& script, const client::CallOptions& options);
   void pause();
   void judge_confirmation(const Script& script, std::size_t steps);

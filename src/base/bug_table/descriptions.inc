@@ -21,3 +21,4 @@
 {"any_pragma_remembered", "the client remembers the result of a PRAGMA that reads the database"},
 {"pragma_skipped_in_transaction", "a PRAGMA that would open a transaction's snapshot is not sent"},
 {"pragma_skipped_while_deferring", "a PRAGMA that would end defer_foreign_keys is not sent"},
+{"description_never_remembered", "the client asks for a description although the text has just run"},

@@ -69,7 +69,8 @@ bool PreparedText::note_success(const StatementResult& result) noexcept try {
   if (description.is_remembered)
     return !result.columns.empty() && result.scope != description.scope &&
            !LOCKSTEP_BUG(remembered_origins_kept);
-  cache_.add(StatementCache::Part::description, text_, description);
+  if (!LOCKSTEP_BUG(description_never_remembered))
+    cache_.add(StatementCache::Part::description, text_, description);
   return false;
 } catch (const std::bad_alloc&) {
   return false;

@@ -79,11 +79,14 @@ bool Record::add(std::span<const Statement* const> sent, const Reply& reply, std
   // A commit that has failed a deferred constraint could succeed if it were repeated.
   const Statement::Kind last = sent.back()->kind;
   const bool may_commit = last == Statement::Kind::commit || last == Statement::Kind::release;
-  if (!is_repeatable(reply) || (may_commit && !reply.is_ok())) return false;
+  if (!is_repeatable(reply) || (!reply.is_ok() && LOCKSTEP_BUG(client_gives_up_after_sql_error)) ||
+      (may_commit && !reply.is_ok() && !LOCKSTEP_BUG(client_repeats_failed_commit)))
+    return false;
   Entry& entry = entries_.emplace_back();
   for (std::size_t i = skipped; i < sent.size(); ++i) {
     count(*sent[i]);
-    if (is_too_large() || !sent[i]->is_recordable) return false;
+    if (is_too_large() || (!sent[i]->is_recordable && !LOCKSTEP_BUG(client_repeats_exclusive)))
+      return false;
     const auto stamp = reply.stamps.find(i);
     const bool has_stamp = stamp != reply.stamps.end() && !LOCKSTEP_BUG(client_claim_omits_stamps);
     entry.statements.emplace_back(*sent[i]).stamp = has_stamp ? stamp->second : "";

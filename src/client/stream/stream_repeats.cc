@@ -40,7 +40,7 @@ bool Stream::can_claim() {
 bool Stream::claim(Call& call) {
   ServerStream old = server_;
   const Record::Start& start = transaction_.record()->start();
-  server_.baton = start.baton;
+  server_.baton = LOCKSTEP_BUG(client_claim_omits_baton) ? std::nullopt : start.baton;
   server_.counters = start.counters;
   server_.in_transaction = false;
   if (send_record(call, server_.owner) == "") return true;

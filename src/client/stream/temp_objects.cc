@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/text/json_string.h"
 #include "base/text/sql_tokens.h"
 
@@ -88,7 +89,7 @@ std::optional<Outcome> TempObjects::intercept(const Statement& statement, const 
   const Object* const named = find(Target::of(words));
   for (const Object& each : objects_) {
     if (!is_lost(each) || each.type != "trigger") continue;
-    if (may_fire(each, statement, words))
+    if (may_fire(each, statement, words) && !LOCKSTEP_BUG(client_writes_without_lost_trigger))
       return refusal_for(each.type, each.name, "which it could have fired");
   }
   // A query can end the transaction, which changes `objects_`.
@@ -100,7 +101,7 @@ std::optional<Outcome> TempObjects::intercept(const Statement& statement, const 
   for (const Object& each : mentioned) {
     bool is_in_main = false;
     if (Outcome asked = ask(main_table_query(each.name), is_in_main); !asked) return asked;
-    if (is_in_main)
+    if (is_in_main || LOCKSTEP_BUG(client_refuses_any_lost_name))
       return refusal_for(each.type, each.name, "and the main database has a table of that name");
   }
   return std::nullopt;
@@ -165,7 +166,8 @@ void TempObjects::note_savepoint(const Statement& statement) {
   for (std::size_t level = savepoints_.size(); level-- > 0;) {
     if (savepoints_[level].name != name) continue;
     const bool rolls_back = statement.kind == Statement::Kind::rollback_to;
-    if (rolls_back) objects_ = savepoints_[level].objects;
+    if (rolls_back && !LOCKSTEP_BUG(client_objects_ignore_savepoint))
+      objects_ = savepoints_[level].objects;
     return savepoints_.resize(rolls_back ? level + 1 : level);
   }
 }

@@ -157,7 +157,8 @@ void StepServer::use_claimed_stamps(Guest& guest, sql::StreamWork& work) {
     const std::optional<wire::Stamp> old = wire::stamp_of(statement.command.view());
     if (!old || sql::is_transaction_word(sql::first_word(sql_of(statement.command)))) continue;
     statement.stamp.seed = old->seed;
-    if (keeps_times) statement.stamp.now = std::min(old->now, statement.stamp.now);
+    if (keeps_times && (old->now < statement.stamp.now || LOCKSTEP_BUG(claim_keeps_future_time)))
+      statement.stamp.now = old->now;
     running.stamps.at(i) = statement.stamp;
   }
 }
