@@ -62,7 +62,7 @@ TEST(ResponseErrors, each_kind_in_a_response_is_found_once) {
   EXPECT_EQ(kinds_in(503, "leader not found\n"), std::vector{unavailable});
   EXPECT_EQ(kinds_in(503, R"({"message":"a \"b\"","code":"UNAVAILABLE"})"),
             std::vector{unavailable});
-  EXPECT_EQ(kinds_in(200, R"({"results":[{"error":"database or disk is full"}]})"),
+  EXPECT_EQ(kinds_in(200, R"({"results":[{"error":"database or disk is full: free space"}]})"),
             std::vector{disk_full});
   EXPECT_EQ(kinds_in(200, R"({"step_errors":[{"message":"server busy","code":"SQLITE_ERROR"},)"
                           R"({"message":"the stream was lost","code":"OUTCOME_UNKNOWN"},)"
@@ -73,6 +73,7 @@ TEST(ResponseErrors, each_kind_in_a_response_is_found_once) {
 TEST(ResponseErrors, errors_of_sql_and_quoted_errors_need_no_cause) {
   EXPECT_TRUE(
       kinds_in(200, R"({"error":{"message":"no such table","code":"SQLITE_ERROR"}})").empty());
+  EXPECT_TRUE(kinds_in(200, R"({"results":[{"error":"database or disk is full"}]})").empty());
   EXPECT_TRUE(kinds_in(200, R"({"values":[["{\"error\":\"disk is full\"}"]]})").empty());
 }
 

@@ -18,14 +18,10 @@
 namespace lockstep::sim {
 namespace {
 
-// With the log of production, a node needs a snapshot only after another cause. It abandons its
-// requests to install one, a moment before it reopens its database.
+// No run has as many entries as production keeps. So a node needs a snapshot only because the
+// seed's settings, a full disk or an operator's `trailing_logs` have cut the log. The node abandons
+// its requests to install one, a moment before it reopens its database.
 void watch_short_log(World& world) {
-  const node::NodeOptions production;
-  const node::NodeOptions& own = world.swarm().node;
-  if (own.log_keep_entries >= production.log_keep_entries &&
-      own.held_log_bytes_min >= production.held_log_bytes_min)
-    return;
   CauseLedger& ledger = world.trace().causes();
   world.on_sent.listen([&ledger](const Machine& machine, const wire::Frame& frame, Promise) {
     if (std::holds_alternative<wire::ImageAsk>(frame.body))

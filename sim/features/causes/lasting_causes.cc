@@ -1,6 +1,7 @@
 #include "sim/features/causes/lasting_causes.h"
 
 #include <algorithm>
+#include <cstdint>
 
 #include "sim/features/causes/error_table.h"
 #include "sim/machine/cause_ledger.h"
@@ -14,13 +15,19 @@ constexpr Duration kLookInterval = milliseconds(100);
 constexpr Duration kConsequenceDelay = seconds(2);
 // An election that ends sooner needs no entry, so a needless one does not excuse itself.
 constexpr Duration kLongElection = seconds(1);
+constexpr Duration kLongLag = seconds(1);
+constexpr std::uint64_t kSmallWindowBytes = 32 << 10;
 // A node measures its free space every 2 s at most, by a clock that may be slow.
 constexpr Duration kFreeSpaceAge = milliseconds(2'200);
 
 }  // namespace
 
 LastingCauses::LastingCauses(World& world)
-    : world_(world), ledger_(world.trace().causes()), led_at_(world.size()), terms_(world.size()) {}
+    : world_(world),
+      ledger_(world.trace().causes()),
+      led_at_(world.size()),
+      terms_(world.size()),
+      goals_(world.size()) {}
 
 void LastingCauses::after_step(const Machine& machine) {
   if (machine.node().core().role() == raft::Role::leader) led_at_[machine.number()] = world_.now();
@@ -30,13 +37,22 @@ void LastingCauses::after_step(const Machine& machine) {
   look();
   for (std::size_t i = 0; i < world_.size(); ++i) {
     const Machine& each = world_.machine(i);
-    if (each.running() && each.node().applied() < committed_ &&
-        was_disturbed(i, world_.now() - kConsequenceDelay))
+    if (!each.running()) continue;
+    if (lags_by_small_window(each) ||
+        (each.node().applied() < committed_ && was_disturbed(i, world_.now() - kConsequenceDelay)))
       ledger_.note(CauseKind::catch_up, {i});
   }
   committed_ = LogIndex{world_.raft_oracle().committed().size()};
   prolong_election();
   prolong_old_free_space();
+}
+
+// If the seed allows only a few entries in flight, a distant follower falls behind without a fault.
+bool LastingCauses::lags_by_small_window(const Machine& machine) {
+  Goal& goal = goals_[machine.number()];
+  if (machine.node().applied() >= goal.index) goal = {committed_, world_.now()};
+  return world_.now() - goal.since >= kLongLag &&
+         world_.swarm().node.raft.inflight_bytes_max <= kSmallWindowBytes;
 }
 
 // Votes can split many times. A node that was cut off as a candidate also deposes the leader when

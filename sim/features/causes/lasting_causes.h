@@ -30,6 +30,13 @@ class LastingCauses {
   [[nodiscard]] bool may_see_full_disk(std::size_t node) const;
 
  private:
+  // An index that was committed at `since`, and that the node had not applied by then.
+  struct Goal {
+    LogIndex index;
+    TimePoint since;
+  };
+
+  [[nodiscard]] bool lags_by_small_window(const Machine& machine);
   [[nodiscard]] bool has_unusual_members() const;
   void prolong_election();
   void prolong_old_free_space();
@@ -38,6 +45,7 @@ class LastingCauses {
   CauseLedger& ledger_;
   std::vector<std::optional<TimePoint>> led_at_;  // By node: its latest step as a leader.
   std::vector<Term> terms_;                       // By node: its term at its latest step.
+  std::vector<Goal> goals_;                       // By node.
   TimePoint had_leader_at_;                       // In the newest term, at a periodic look.
   TimePoint next_look_;
   LogIndex committed_;  // At the previous periodic look.

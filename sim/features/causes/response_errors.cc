@@ -13,6 +13,9 @@ namespace {
 
 using KindOfText = std::pair<std::string_view, ErrorKind>;
 
+constexpr std::string_view kFullOfSqlite = "database or disk is full";
+constexpr std::string_view kFullOfSpace = "disk is full:";
+
 // One code covers several situations, so the first of these phrases in a message decides.
 constexpr auto kKindOfPhrase = std::to_array<KindOfText>({
     {"the stream was lost", ErrorKind::lost_stream},
@@ -48,6 +51,9 @@ constexpr auto kKindOfCode = std::to_array<KindOfText>({
 std::optional<ErrorKind> kind_of_error(unsigned status, std::string_view code,
                                        std::string_view message) {
   if (is_late_memory_refusal(code, message)) return ErrorKind::late_memory_refusal;
+  // Generated SQL can use up a table's row IDs. Only the errors about space go on with a colon.
+  if (code.empty() && message.contains(kFullOfSqlite) && !message.contains(kFullOfSpace))
+    return std::nullopt;
   for (const auto& [phrase, kind] : kKindOfPhrase)
     if (message.contains(phrase)) return kind;
   for (const auto& [known, kind] : kKindOfCode)
