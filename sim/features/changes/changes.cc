@@ -23,11 +23,10 @@ bool lacks_disk_space(World& world, const ProposedWrite& write) {
   const auto has_small_quota = [](std::string_view command) {
     return !is_plenty(wire::decode_command(command).value().room);
   };
-  if (!last_effect_of_full_disk(world) || !std::ranges::any_of(write.commands, has_small_quota))
-    return false;
+  if (!std::ranges::any_of(write.commands, has_small_quota)) return false;
   world.part<ErrorJudge>().judge(
       {.kind = ErrorKind::small_quota, .text = "an entry has a small quota", .since = world.now()});
-  return true;
+  return last_effect_of_full_disk(world).has_value();
 }
 
 WebhookSetup draw_webhook_setup(Rng rng) {
