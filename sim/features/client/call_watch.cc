@@ -35,7 +35,7 @@ bool CallWatch::has_trouble_since(TimePoint time) const {
 }
 
 bool CallWatch::explains_lost_state(std::string_view text, TimePoint seen) const {
-  return has_trouble_since(seen) && causes_.explains(ErrorKind::aborted, text, seen);
+  return has_trouble_since(seen) && causes_.explains(ErrorKind::lost_stream, text, seen);
 }
 
 void CallWatch::note_trouble() {
@@ -70,7 +70,7 @@ void CallWatch::note_response(const client::Request& request, const client::Answ
   if (response.status >= 400 || find_hrana_error(response.code) != nullptr ||
       response.has_lost_stream) {
     note_trouble();
-    causes_.note_error(response, waited);
+    causes_.note_error(response.message, waited, repeats_.work_began());
   }
   const bool is_success = response.status == 200 && response.code.empty();
   if (is_success && request.body.contains(R"("stmt":)")) last_success_ = world_.now() - waited;
@@ -81,6 +81,7 @@ void CallWatch::note_response(const client::Request& request, const client::Answ
     call_.has_bare_replay = true;
     // If the client has sent the request only once, its node has lost the owner's response.
     last_trouble_ = world_.now();
+    causes_.note_error(kBareReplayText, waited, repeats_.work_began());
   }
   call_.has_expired_key |= response.reason == "key-expired";
   if (call_.first_trouble) note_calm(is_keyed);

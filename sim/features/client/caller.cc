@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "sim/features/client/conversions.h"
+#include "sim/features/client/messages.h"
 #include "sim/features/client/simulated_platform.h"
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
@@ -129,8 +130,7 @@ Told Caller::call(std::span<const client::Statement> statements) {
     watch_.repeats().end_call(outcome, options.timeout);
   }
   told.lacks_counters =
-      watch_.has_bare_replay() &&
-      watch_.explains_lost_state("a stored response has no baton", watch_.call_began());
+      watch_.has_bare_replay() && watch_.explains_lost_state(kBareReplayText, watch_.call_began());
   if (!outcome && !failure_) failure_ = outcome.kind;
   ClientThread::current()->clear_interruption();
   if (told.is_abandoned) abandon();

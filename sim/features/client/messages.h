@@ -8,6 +8,9 @@
 
 namespace lockstep::sim::real_client {
 
+// The ledger of causes knows such a response by this text.
+inline constexpr std::string_view kBareReplayText = "a stored response has no baton";
+
 [[nodiscard]] bool has_key(const client::Request& request);
 [[nodiscard]] bool asks_for_empty_commit(const client::Request& request);
 [[nodiscard]] bool is_claim(const client::Request& request);

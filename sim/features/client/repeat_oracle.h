@@ -26,6 +26,10 @@ class RepeatOracle {
   // The client had to keep trying for `timeout`.
   void end_call(const client::Outcome& outcome, Duration timeout);
 
+  // When the latest call began, or the transaction that it has continued.
+  [[nodiscard]] TimePoint work_began() const {
+    return call_.continues_transaction ? transaction_.began : call_.began;
+  }
   // The number of times that the client has begun to repeat or claim a transaction.
   [[nodiscard]] std::uint64_t repeats() const { return repeats_; }
   // The latest transaction has gone on in an accepted claim, and has not been rolled back.

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "sim/features/causes/error_judge.h"
+#include "sim/features/causes/limit_watch.h"
 #include "sim/features/causes/setting_causes.h"
 
 namespace lockstep::sim::real_client {
@@ -20,12 +21,11 @@ void ThreadCauses::note_request(std::size_t machine) {
     own_[CauseKind::idle_client] = now;
 }
 
-void ThreadCauses::note_error(const SeenResponse& response, Duration waited) {
-  for (const CauseKind cause : causes_in_settings(world_, response.message, waited))
-    own_[cause] = world_.now();
-  if (response.reason == "limit" &&
-      world_.swarm().node.streams.total_timeout < node::StreamOptions().total_timeout)
-    own_[CauseKind::short_timeout] = world_.now();
+void ThreadCauses::note_error(std::string_view message, Duration waited, TimePoint since) {
+  const TimePoint now = world_.now();
+  const Wait wait{.of_request = waited, .of_transaction = now - since, .had_rivals = true};
+  if (const auto cause = cause_in_timeouts(world_.swarm(), message, wait)) own_[*cause] = now;
+  if (world_.part<LimitWatch>().explains(message, since)) own_[CauseKind::small_limit] = now;
 }
 
 bool ThreadCauses::explains(ErrorKind kind, std::string_view text, TimePoint since) const {

@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "sim/features/causes/error_table.h"
-#include "sim/features/client/messages.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim::real_client {
@@ -20,7 +19,8 @@ class ThreadCauses {
   // A request has got no response, or the program has given up a call or its stream.
   void note_broken_connection() { own_[CauseKind::client_gone] = world_.now(); }
   // An error is no cause, but its text may name one of the seed's small limits or short timeouts.
-  void note_error(const SeenResponse& response, Duration waited);
+  // Its call or transaction began at `since`.
+  void note_error(std::string_view message, Duration waited, TimePoint since);
 
   // Whether something since `since` can have caused the error. If not, the ledger objects.
   [[nodiscard]] bool explains(ErrorKind kind, std::string_view text, TimePoint since) const;
