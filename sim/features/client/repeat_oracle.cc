@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/duration.h"
+#include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::real_client {
