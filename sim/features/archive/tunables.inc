@@ -42,3 +42,7 @@
 
 // Restores from the archive.
 {"restore_buffered_transaction_bytes", 1'000, 64'000},
+// Above this, only the end of the archive is listed again. The incomplete listings of a safety seed
+// could then hide a whole history.
+{"restore_relisted_names_max", 1, 16,
+ [](const Swarm& swarm) { return swarm.kind() == SeedKind::drill; }},

@@ -17,6 +17,9 @@ void draw_changes(Rng rng, Swarm& swarm) {
   if (rng.chance(1, 4)) swarm.changes.retention_bytes = one_of<std::uint64_t>(rng, {4'000, 40'000});
   swarm.changes.part_bytes = one_of<std::size_t>(rng, {60, 2'000, 256U << 10U});
   swarm.changes.failures_per_100 = one_of<unsigned>(rng, {0, 20, 70});
+  // Only a commit of several parts can be split for the webhook.
+  if (swarm.changes.part_bytes == 60 && rng.chance(2, 3))
+    swarm.tunables["webhook_group_parts"] = static_cast<std::int64_t>(rng.between(1, 4));
 }
 
 }  // namespace

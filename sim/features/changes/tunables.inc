@@ -9,6 +9,7 @@
 {"feed_catch_up_timeout", milliseconds(50), seconds(5)},
 {"webhook_leadership_poll", milliseconds(30), milliseconds(500)},
 {"webhook_warning_interval", milliseconds(100), seconds(2)},
+{"webhook_group_parts", 1, 4},
 {"webhook_batch_bytes", 300, 20'000},
 {"webhook_batches_per_increase", 1, 10},
 {"change_log_removal_bytes", 100, 8'000},

@@ -7,6 +7,8 @@
 {"load_write_chunk_bytes", 1'000, 64'000},
 {"load_pages_per_step", 1, 16},
 {"upload_memory_pages", 1, 16},
+{"import_copy_chunk_bytes", 1'000, 16'000},
+{"undo_copy_chunk_bytes", 1'000, 16'000},
 {"undo_rows_per_statement", 1, 8},
 {"undo_bytes_per_statement", 16, 2'000},
 {"undo_script_chunk_bytes", 16, 4'000},

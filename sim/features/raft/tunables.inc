@@ -6,6 +6,9 @@
 {"forward_retry_delay_max", milliseconds(10), milliseconds(250)},
 {"request_offload_bytes", 16, 2'000},
 {"response_metered_bytes", 64, 4'096},
+{"json_indent_chunk_bytes", 1, 200},
+{"json_render_chunk_bytes", 16, 2'000},
+{"json_value_chunk_bytes", 4, 100},
 {"route_cache_target_bytes", 8, 64},
 {"readyz_catch_up_timeout", milliseconds(10), milliseconds(1'500)},
 

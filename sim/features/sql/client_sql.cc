@@ -152,8 +152,9 @@ hrana::Statement ClientSql::correct_query() {
         {"SELECT * FROM gen_values ORDER BY id",
          "select * from gen_values order by id desc limit #",
          "SELECT id, u, ? AS u FROM gen_values WHERE t IS NOT ? ORDER BY id",
-         "SELECT CAST(x'636166e920ff' AS TEXT) AS not_utf8, #", "SELECT :a, typeof(@b), $c",
-         "VALUES(?2, ?1)", "SELECT * FROM gen_view ORDER BY id",
+         ("SELECT CAST(x'636166e920ff' AS TEXT) AS not_utf8, "
+          "replace(hex(zeroblob(#)), '0', char(34, 233, 8364, 128512, 120)) AS t"),
+         "SELECT :a, typeof(@b), $c", "VALUES(?2, ?1)", "SELECT * FROM gen_view ORDER BY id",
          "SELECT * FROM gen_extra ORDER BY id", "SELECT * FROM gen_temp ORDER BY id",
          "-- A comment; with a semicolon.\nSELECT 'a' LIKE 'A', count(*) FROM ~",
          "SELECT id, abs(-9223372036854775807 - (id > #)) FROM ~ ORDER BY id",

@@ -21,6 +21,7 @@
 {"hrana_stored_bytes_max", 550, 1'000},
 {"hrana_all_stored_bytes_max", 600, 4'000},
 {"hrana_spent_batons_max", 1, 32},
+{"empty_commits_remembered", 1, 4},
 {"hrana_look_ahead_bytes", 64, 2'000},
 {"hrana_half_close_grace", microseconds(100), milliseconds(50)},
 {"hrana_owner_timeout", milliseconds(2), milliseconds(500),
@@ -46,6 +47,8 @@
 
 // The leader's side of streams.
 {"step_offload_bytes", 1, 1'000},
+{"batched_statement_bytes_max", 100, 400},
+{"key_only_entries_max", 1, 2},
 {"step_timeout", milliseconds(30), milliseconds(250)},
 {"refused_commit_wait", milliseconds(1), milliseconds(500)},
 {"concurrent_cost_max", 20, 1'000},

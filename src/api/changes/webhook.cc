@@ -19,7 +19,7 @@ constexpr Tunable<Duration> kLeadershipPoll{"webhook_leadership_poll", milliseco
 constexpr Tunable<Duration> kWarningInterval{"webhook_warning_interval", seconds(30)};
 // rqlite's consumers drop a group whose index they have seen, so a commit is split only beyond this
 // many stored parts. Every leader splits it at the same places.
-constexpr std::uint64_t kPartsPerGroup = 64;
+constexpr Tunable<std::uint64_t> kPartsPerGroup{"webhook_group_parts", 64};
 constexpr Tunable<std::size_t> kBatchBytes{"webhook_batch_bytes", std::size_t{4} << 20U};
 // About what a group takes in a body besides its events.
 constexpr std::size_t kGroupOverhead = 64;
@@ -161,13 +161,13 @@ void WebhookSender::add_part(sql::ChangePart part) {
   if (!joined_)
     joined_ = Group{.head = {.index = part.index,
                              .stamp = part.stamp,
-                             .number = part.number / kPartsPerGroup,
+                             .number = part.number / kPartsPerGroup(),
                              .events = ""}};
   Group& group = *joined_;
   group.head.has_more = part.has_more;
   group.bytes += part.events.size();
   if (!part.events.empty()) group.events.push_back(std::move(part.events));
-  if (part.has_more && (part.number + 1) % kPartsPerGroup != 0) return;
+  if (part.has_more && (part.number + 1) % kPartsPerGroup() != 0) return;
   if (groups_.empty()) due_ = context_.clock.now() + options_.max_batch_delay;
   const bool is_needed = group.bytes > 0 || group.head.number > 0;
   group.bytes += kGroupOverhead;

@@ -5,8 +5,15 @@
 #include "base/bugs.h"
 #include "base/check.h"
 #include "base/hash.h"
+#include "base/instruments.h"
 
 namespace lockstep::api::hrana {
+namespace {
+
+constexpr Tunable<std::size_t> kRememberedMax{"empty_commits_remembered",
+                                              EmptyCommits::kSuccessesMax};
+
+}  // namespace
 
 // The key's digest covers the user and the request.
 EmptyCommits::Id::Id(const Baton& baton, const node::IdempotencyKey& key)
@@ -21,7 +28,7 @@ void EmptyCommits::end(const Id& id, std::optional<node::StoredResponse> success
   if (!success || LOCKSTEP_BUG(empty_commit_forgotten)) return;
   if (successes_.emplace(id, *std::move(success)).second) order_.push_back(id);
   CHECK(order_.size() == successes_.size());
-  if (order_.size() <= kSuccessesMax) return;
+  if (order_.size() <= kRememberedMax()) return;
   successes_.erase(order_.front());
   order_.pop_front();
 }

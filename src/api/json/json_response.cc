@@ -4,11 +4,13 @@
 #include "api/json/json_indent.h"
 #include "api/json/json_results.h"
 #include "api/text/go_format.h"
+#include "base/instruments.h"
 
 namespace lockstep::api {
 namespace {
 
-constexpr std::size_t kIndentedAtOnce = 1u << 20;
+constexpr Tunable<std::size_t> kIndentedAtOnce{"json_indent_chunk_bytes", 1U << 20U};
+constexpr Tunable<std::size_t> kRenderedAtOnce{"json_render_chunk_bytes", 64U << 10U};
 // Most answers are no longer.
 constexpr std::size_t kUsualBytes = 240;
 
@@ -19,7 +21,6 @@ Status refuse_more(std::string&) {
 // Gives `take` the body of results piece by piece; Errc::refused if that says no.
 template <class Take>
 Status render_in_pieces(const Envelope& envelope, const RenderOptions& options, Take take) {
-  constexpr std::size_t kPieceBytes = 64u << 10;
   JsonIndenter indenter;
   std::string indented;
   bool is_taken = true;
@@ -31,7 +32,7 @@ Status render_in_pieces(const Envelope& envelope, const RenderOptions& options, 
     return is_taken ? Status() : fail(Errc::unknown, "the client stopped reading the response");
   };
   std::string out(kResultsBegin);
-  Status done = ResultsWriter(out, options, kPieceBytes, drain)
+  Status done = ResultsWriter(out, options, kRenderedAtOnce(), drain)
                     .append(*envelope.result, share_of(envelope), false);
   if (done) end_envelope(out, envelope, {}, options);
   if (done) done = drain(out);
@@ -73,7 +74,7 @@ Result<std::string> render(const Envelope& envelope, const RenderOptions& option
   std::string indented;
   JsonIndenter indenter;
   for (std::string_view rest = out; !rest.empty();) {
-    const std::string_view piece = rest.substr(0, kIndentedAtOnce);
+    const std::string_view piece = rest.substr(0, kIndentedAtOnce());
     indenter.append(indented, piece);
     rest.remove_prefix(piece.size());
     if (indented.size() > kRenderedBytesMax) TRY(refuse_more(indented));

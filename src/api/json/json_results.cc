@@ -4,13 +4,14 @@
 
 #include "api/text/go_format.h"
 #include "base/bugs.h"
+#include "base/instruments.h"
 #include "base/utf8.h"
 
 namespace lockstep::api {
 namespace {
 
-// A longer value is written in pieces of this length, which divides by three.
-constexpr std::size_t kPieceBytes = 48u << 10;
+// A longer value is written in pieces of this length, which must hold any character of UTF-8.
+constexpr Tunable<std::size_t> kPieceBytes{"json_value_chunk_bytes", 48U << 10U};
 
 std::string_view long_bytes(const sql::Cell& cell) {
   if (const auto* text = std::get_if<std::string>(&cell)) return *text;
@@ -215,7 +216,7 @@ Status ResultsWriter::append_value(const sql::Cell& cell, ColumnClass column) {
   const std::string_view bytes = long_bytes(cell);
   const bool is_blob = std::holds_alternative<sql::Bytes>(cell);
   const bool in_pieces =
-      drain_ && bytes.size() > kPieceBytes && (is_blob || column != ColumnClass::timestamp);
+      drain_ && bytes.size() > kPieceBytes() && (is_blob || column != ColumnClass::timestamp);
   if (!in_pieces)
     return append_cell(out_, cell, column,
                        options_.blob_array && !LOCKSTEP_BUG(blob_array_ignored));
@@ -239,7 +240,7 @@ Status ResultsWriter::append_stored_value(const sql::Cell& cell) {
 }
 
 Status ResultsWriter::append_text(std::string_view text) {
-  if (drain_ && text.size() > kPieceBytes) return append_long(text, ValueForm::text);
+  if (drain_ && text.size() > kPieceBytes()) return append_long(text, ValueForm::text);
   append_json_string(out_, text);
   return {};
 }
@@ -249,7 +250,7 @@ Status ResultsWriter::append_long(std::string_view bytes, ValueForm form) {
   out_ += is_array ? '[' : '"';
   for (bool is_first = true; !bytes.empty(); is_first = false) {
     if (is_array && !is_first) out_ += ',';
-    const std::size_t size = piece_length(bytes, kPieceBytes, form);
+    const std::size_t size = piece_length(bytes, kPieceBytes(), form);
     append_piece(out_, bytes.substr(0, size), form);
     bytes.remove_prefix(size);
     TRY(drain_if_long());

@@ -4,20 +4,21 @@
 #include <cstddef>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "node/consensus/consensus.h"
 #include "wire/page_entry.h"
 
 namespace lockstep::node {
 namespace {
 
-constexpr std::size_t kKeyOnlyEntriesMax = 1'024;
+constexpr Tunable<std::size_t> kKeyOnlyEntriesMax{"key_only_entries_max", 1'024};
 
 }  // namespace
 
 void DataChanges::note_key_only(LogIndex at) {
   CHECK(key_only_.empty() || key_only_.back() < at);
   key_only_.push_back(at);
-  if (key_only_.size() > kKeyOnlyEntriesMax) key_only_.pop_front();
+  if (key_only_.size() > kKeyOnlyEntriesMax()) key_only_.pop_front();
 }
 
 bool DataChanges::may_be_in(LogIndex at) const {

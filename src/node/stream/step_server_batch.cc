@@ -12,7 +12,8 @@ namespace lockstep::node {
 namespace {
 
 // A longer statement gains little from sharing an entry, and would cost more to run again.
-constexpr std::size_t kBatchedCommandBytesMax = std::size_t{16} << 10U;
+constexpr Tunable<std::size_t> kBatchedCommandBytesMax{"batched_statement_bytes_max",
+                                                       std::size_t{16} << 10U};
 
 bool is_lone_autocommit(const Step& step) {
   return step.kind == Step::Kind::statements && step.commands.size() == 1 && step.continues == 0 &&
@@ -55,7 +56,7 @@ struct StepServer::Batched final : StreamWrite {
 
 bool StepServer::can_batch(const Step& step, const Terms& terms) const {
   if (terms.needs_hold || !terms.may_write || !is_lone_autocommit(step) ||
-      step.commands.front().size() > kBatchedCommandBytesMax ||
+      step.commands.front().size() > kBatchedCommandBytesMax() ||
       consensus_.cluster_version() < wire::kLatencyVersion ||
       !sql::can_be_batched(sql_of(step.commands.front()), step.state))
     return false;

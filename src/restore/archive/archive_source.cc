@@ -8,12 +8,13 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 
 namespace lockstep::restore {
 namespace {
 
 // A remote store needs 50 requests to list this many.
-constexpr std::size_t kRelistedNamesMax = 50'000;
+constexpr Tunable<std::size_t> kRelistedNamesMax{"restore_relisted_names_max", 50'000};
 
 }  // namespace
 
@@ -32,7 +33,7 @@ RestoreHooks ArchiveSource::hooks() const {
 Result<ArchiveListing> ArchiveListing::read(const ArchiveSource& source, std::string history) {
   ArchiveListing listing(source, std::move(history));
   TRY(listing.add_listing(listing.history_, ""));
-  if (listing.histories_.empty() || listing.names_.size() <= kRelistedNamesMax) {
+  if (listing.histories_.empty() || listing.names_.size() <= kRelistedNamesMax()) {
     TRY(listing.complete());
   } else if (const node::ArchiveHistory& newest = listing.histories_.back(); !newest.logs.empty()) {
     TRY(listing.add_listing(newest.name + "/log-", to_string(newest.logs.back())));

@@ -10,6 +10,7 @@
 
 #include "base/bugs.h"
 #include "base/duration.h"
+#include "base/instruments.h"
 #include "restore/rows/restore_script.h"
 #include "restore/undo/archived_states.h"
 #include "restore/undo/skipped_rows.h"
@@ -191,7 +192,7 @@ class Undo {
   }
 
   Status copy_present_to_result() {
-    constexpr std::uint64_t kChunkBytes = 1U << 20U;
+    static constexpr Tunable<std::uint64_t> kChunkBytes{"undo_copy_chunk_bytes", 1U << 20U};
     TRY_ASSIGN(const auto from, host_.files.open(kPresentFile));
     TRY_ASSIGN(const auto to, host_.files.open(kResultFile));
     TRY_ASSIGN(const std::uint64_t bytes, from->size());
@@ -200,7 +201,7 @@ class Undo {
       host_.terminal.show({.phase = "copying the present database (MiB)",
                            .done = at >> 20U,
                            .total = bytes >> 20U});
-      chunk.resize(std::min(kChunkBytes, bytes - at));
+      chunk.resize(std::min(kChunkBytes(), bytes - at));
       TRY(env::read_exactly(*from, at, chunk));
       TRY(to->write(at, chunk));
     }

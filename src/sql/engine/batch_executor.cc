@@ -20,12 +20,14 @@ namespace {
 constexpr Tunable<std::uint64_t> kKeyedBytesPerBatch{"batch_keyed_bytes", std::uint64_t{1} << 20U};
 constexpr Tunable<std::size_t> kKeysPerBatch{"batch_keys", 1024};
 // A stream's statement always gets its receipt, so this bounds the receipts of an entry.
-constexpr std::uint64_t kStreamBytesPerBatch = std::uint64_t{256} << 10U;
+constexpr Tunable<std::uint64_t> kStreamBytesPerBatch{"batch_stream_bytes",
+                                                      std::uint64_t{256} << 10U};
 // A batch ends once its changes take this fraction of what one commit may capture.
 constexpr Tunable<std::uint64_t> kChangesPerBatchDivisor{"batch_changes_divisor", 32};
 // After a batch that has enough pages to hide a large request, the pages of each request are
 // counted in this many batches.
-constexpr unsigned kCountedBatches = 256;
+constexpr Tunable<unsigned> kCountedBatches{"batches_counted", 256};
+constexpr Tunable<std::uint64_t> kCountedBatchBytes{"batch_counted_bytes", kLargeChangeBytes};
 
 ChangeBuffer change_buffer_for(const CaptureOptions* options) {
   if (options == nullptr) return {0, 0};
@@ -228,7 +230,7 @@ Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool 
     BatchedStatement* const statement = requests[at].statement;
     const bool commits_alone = command && (command->own_commit || wire::load_form(*command));
     if (at > 0 && (commits_alone || (is_first_try && must_end_) || is_full(out, keyed_bytes) ||
-                   stream_bytes > kStreamBytesPerBatch))
+                   stream_bytes > kStreamBytesPerBatch()))
       break;
     position_ = at;
     CHECK(command || statement == nullptr);
@@ -295,8 +297,8 @@ Status BatchExecutor::finish_batch(std::size_t requests) {
   SampleBuffer::resume_at(requests);
   TRY(store_changes());
   if (session_ != nullptr) TRY(session_->commit());
-  if (requests > 1 && overlay_.pages_written() * kPageBytes >= kLargeChangeBytes) {
-    if (std::exchange(counted_batches_, kCountedBatches) == 0)
+  if (requests > 1 && overlay_.pages_written() * kPageBytes >= kCountedBatchBytes()) {
+    if (std::exchange(counted_batches_, kCountedBatches()) == 0)
       return fail(Errc::cancelled, "the batch must run again, to count the pages of each write");
   } else if (counted_batches_ > 0) {
     --counted_batches_;

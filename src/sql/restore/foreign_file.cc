@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/instruments.h"
 #include "sql/backup/origin.h"
 #include "sql/checksum/page_hash.h"
 #include "sql/exec/computed_indexes.h"
@@ -125,9 +126,9 @@ Status rebuild(DatabaseFiles& files, DatabaseOptions options) {
   TRY_ASSIGN(const auto staged, files.disk().open(kStagedMain, env::OpenMode::create));
   TRY(staged->truncate(0));
   const KeptFile& copy = connection->vfs().copy();
-  constexpr std::uint64_t kChunkBytes = 1u << 20;
-  for (std::uint64_t at = 0; at < copy.bytes; at += kChunkBytes) {
-    std::string chunk(std::min(kChunkBytes, copy.bytes - at), '\0');
+  static constexpr Tunable<std::uint64_t> kChunkBytes{"import_copy_chunk_bytes", 1U << 20U};
+  for (std::uint64_t at = 0; at < copy.bytes; at += kChunkBytes()) {
+    std::string chunk(std::min(kChunkBytes(), copy.bytes - at), '\0');
     TRY(env::read_exactly(*copy.file, at, chunk));
     TRY(staged->write(at, chunk));
   }
