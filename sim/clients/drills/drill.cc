@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <numeric>
 #include <optional>
 #include <utility>
 
@@ -22,6 +23,13 @@ constexpr int kExecuteAttempts = 10;
 Duration longest_round(const Swarm& swarm) {
   return 4 * swarm.network.delay_max +
          12 * (swarm.disk_speed.sync_max + swarm.lanes.start_delay_max);
+}
+
+std::vector<std::size_t> draw_order(Rng& rng, std::size_t count) {
+  std::vector<std::size_t> order(count);
+  std::iota(order.begin(), order.end(), 0);
+  for (std::size_t i = count; i > 1; --i) std::swap(order[i - 1], order[rng.below(i)]);
+  return order;
 }
 
 Drill::Drill(World& world, const char* name)
@@ -69,6 +77,26 @@ bool Drill::execute(const std::string& sql) {
   return expect("no progress", false, fmt::format("{} keeps failing: {}", sql, error));
 }
 
+std::string Drill::read_value(std::size_t via, const std::string& sql) {
+  const auto response =
+      world_.ask(via, http_request("POST", "/db/query?level=linearizable", "[\"" + sql + "\"]"));
+  if (!response) return "no response";
+  const std::string value = JsonCheck(response->body).at("/results/0/values/0/0");
+  return value == "absent" ? response->body : value;
+}
+
+bool Drill::transfer_leadership() {
+  const std::size_t successor = draw_voting_follower();
+  const auto response = world_.ask(
+      leader(),
+      http_request("POST", "/leader?wait", fmt::format(R"({{"id":"{}"}})", name_of(successor))),
+      kHealthyWaitBound);
+  return expect("healthy request failed",
+                response && response->status == 200 && world_.leader() == successor,
+                fmt::format("a transfer of leadership to {} got {}", name_of(successor),
+                            response ? response->body : "no response"));
+}
+
 bool Drill::begin_stop(std::size_t number, bool leave_cluster) {
   const Machine& machine = world_.machine(number);
   world_.stop(number, leave_cluster, std::nullopt);
@@ -97,6 +125,10 @@ bool Drill::leave_behind(std::size_t follower) {
 
 std::size_t Drill::draw_follower() {
   return (leader() + rng_.between(1, world_.size() - 1)) % world_.size();
+}
+
+std::size_t Drill::draw_voting_follower() {
+  return (leader() + rng_.between(1, swarm_.nodes - 1)) % swarm_.nodes;
 }
 
 bool Drill::reaps() const {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <string>
+#include <vector>
 
 #include "base/rng.h"
 #include "sim/world/world.h"
@@ -17,6 +18,9 @@ inline constexpr Duration kDrillQuietPeriod = milliseconds(100);
 // The longest time for an election after TimeoutNow, or for a small forwarded write: four messages,
 // and two nodes that each finish a job of three syncs before they begin their own.
 [[nodiscard]] Duration longest_round(const Swarm& swarm);
+
+// Returns the numbers below `count`, in a random order.
+[[nodiscard]] std::vector<std::size_t> draw_order(Rng& rng, std::size_t count);
 
 // A function that returns false ends the drill: an invariant is violated, or a node has reopened.
 class Drill {
@@ -31,6 +35,10 @@ class Drill {
   bool restore();
   // Executes one statement, which must be idempotent, on the leader.
   bool execute(const std::string& sql);
+  // Returns the first value of a linearizable read, or else the response.
+  std::string read_value(std::size_t via, const std::string& sql);
+  // Has the leader hand over to a random voter, and waits until that one leads.
+  bool transfer_leadership();
   // Sends SIGTERM, and waits until the process has received it.
   bool begin_stop(std::size_t number, bool leave_cluster);
   bool await_exit(std::size_t number);
@@ -40,6 +48,7 @@ class Drill {
   // Preconditions: the cluster has converged, and there is such a machine.
   [[nodiscard]] std::size_t leader() const { return world_.leader().value(); }
   [[nodiscard]] std::size_t draw_follower();
+  [[nodiscard]] std::size_t draw_voting_follower();
   [[nodiscard]] const std::string& name_of(std::size_t number) const {
     return world_.machine(number).name();
   }

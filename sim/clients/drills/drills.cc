@@ -60,6 +60,26 @@ void vary_sizes(Rng& rng, Swarm& swarm) {
     if (row.is_disruptive) swarm.tunables.erase(std::string(row.name));
 }
 
+void vary_buffers(const Rng& rng, Swarm& swarm) {
+  Rng own = rng.derive("buffers");
+  node::NodeOptions& node = swarm.node;
+  if (own.chance(1, 3)) node.raft.message_bytes_max = 2'000;
+  if (own.chance(1, 3)) node.cache_bytes_max = 200;
+  if (own.chance(1, 3)) node.checkpoint_wal_bytes = 32U << 10U;
+  if (own.chance(1, 3)) node.database.cache_pages = 20;
+  if (own.chance(1, 3)) node.database.entry_pages = 2;
+}
+
+void vary_leader(const Rng& rng, Swarm& swarm) {
+  if (swarm.nodes >= 3 && rng.derive("leader").chance(1, 2))
+    swarm.drills.emplace("leader_change_drill");
+}
+
+void vary_voters(const Rng& rng, Swarm& swarm) {
+  if (swarm.nodes >= 3 && rng.derive("voters").chance(1, 5)) swarm.nodes = 4;
+  vary_leader(rng, swarm);
+}
+
 Swarm draw_sweep_swarm(std::uint64_t seed) {
   Swarm swarm = draw_drill_or_seed_swarm(seed);
   // In production a restarted member falls quiet after 15 s, which is longer than most of its lives

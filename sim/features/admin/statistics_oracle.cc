@@ -99,8 +99,6 @@ bool has_succeeded(const std::optional<api::Response>& response) {
   return response && response->status == 200 && !response->body.contains("\"error\"");
 }
 
-// A step that fails ends the drill without a verdict, because its statement may or may not have
-// run.
 class StatisticsDrill {
  public:
   StatisticsDrill(World& world, Rng rng, std::size_t leader, std::size_t via)
@@ -112,7 +110,7 @@ class StatisticsDrill {
         leaders_(world.raft_oracle().leaders().size()) {}
 
   void run() {
-    if (!has_succeeded(ask(via_, post("/db/execute", "CREATE TABLE top_drill(n, t)")))) return;
+    if (!expect_success(ask(via_, post("/db/execute", "CREATE TABLE top_drill(n, t)")))) return;
     if (insert_at_once() && read_slowly()) idle_in_transaction();
   }
 
@@ -134,10 +132,17 @@ class StatisticsDrill {
   std::optional<api::Response> ask(std::size_t machine, api::Request request) {
     return world_.ask(machine, std::move(request), kDrillTimeout);
   }
+  bool expect_success(const std::optional<api::Response>& response) {
+    if (has_succeeded(response)) return true;
+    world_.violations().report(
+        world_.now(), "healthy request failed",
+        "a request of the statistics drill got " + (response ? response->body : "no response"));
+    return false;
+  }
   std::optional<JsonCheck> top(bool of_leader) {
     const auto response =
         ask(via_, http_request("GET", of_leader ? "/top?limit=1000" : "/top?limit=1000&noleader"));
-    if (!response || response->status != 200) return std::nullopt;
+    if (!expect_success(response)) return std::nullopt;
     return JsonCheck(response->body);
   }
 
@@ -157,6 +162,7 @@ class StatisticsDrill {
     }
     ask(via_, post("/db/execute", "DELETE FROM top_drill WHERE abs(-9223372036854775807 - 1)"));
     world_.run_until([&] { return outcomes->size() == calls; }, kDrillTimeout);
+    // A small `forwarded_requests_max` may refuse some of the inserts.
     return std::cmp_equal(std::ranges::count(*outcomes, true), calls) &&
            compare(before, true, {"INSERT INTO top_drill VALUES (...)", calls, rows_, 0});
   }
@@ -168,7 +174,7 @@ class StatisticsDrill {
         "WHERE i < {1}) SELECT max(i) FROM top_count WHERE i <> {2}";
     const auto before = top(false);
     const std::string sql = fmt::format(fmt::runtime(kCount), 1, 500, "'secret'");
-    return has_succeeded(ask(via_, post("/db/query?level=none", sql))) &&
+    return expect_success(ask(via_, post("/db/query?level=none", sql))) &&
            compare(before, false, {fmt::format(fmt::runtime(kCount), '?', '?', '?'), 1, 1});
   }
 
@@ -178,12 +184,12 @@ class StatisticsDrill {
         leader_, http_request("POST", "/v2/pipeline",
                               fmt::format(R"({{"requests":[{},{}]}})", execute("BEGIN EXCLUSIVE"),
                                           execute(R"(UPDATE "top_drill" SET "t" = "secret")"))));
-    if (!has_succeeded(begun)) return;
+    if (!expect_success(begun)) return;
     world_.run_for(kDrillIdleTime);
     const std::string end =
         fmt::format(R"({{"baton":{},"requests":[{},{{"type":"close"}}]}})",
                     json_string(JsonCheck(begun->body).at("/baton")), execute("COMMIT"));
-    if (!has_succeeded(ask(leader_, http_request("POST", "/v2/pipeline", end)))) return;
+    if (!expect_success(ask(leader_, http_request("POST", "/v2/pipeline", end)))) return;
     // The leader's clock may run slow.
     compare(before, true, {R"(UPDATE "top_drill" SET "t" = ?)", 1, rows_, 1, kDrillIdleTime / 2});
   }

@@ -22,13 +22,26 @@ namespace {
 // These drills start clusters of their own.
 void vary_side_clusters(Rng& rng, Swarm& swarm) {
   vary_sizes(rng, swarm);
+  vary_buffers(rng, swarm);
   swarm.nodes = 1;
   swarm.learner = swarm.expect = false;
 }
 
+// The scenes rely on the timeouts of calm_swarm(), and compact the logs themselves.
+node::NodeOptions side_node_options(const node::NodeOptions& drawn) {
+  node::NodeOptions options = calm_swarm().node;
+  options.raft.message_bytes_max = drawn.raft.message_bytes_max;
+  options.cache_bytes_max = drawn.cache_bytes_max;
+  options.checkpoint_wal_bytes = drawn.checkpoint_wal_bytes;
+  options.database.cache_pages = drawn.database.cache_pages;
+  options.database.entry_pages = drawn.database.entry_pages;
+  return options;
+}
+
 void run_half_of(World& world, std::initializer_list<void (*)(const BackupSite&, Rng)> scenes) {
   SimStore store(world.queue(), world.trace(), world.rng().derive("drill store"), {});
-  const BackupSite site{world.queue(), world.trace(), world.violations(), store, calm_swarm().node};
+  const BackupSite site{world.queue(), world.trace(), world.violations(), store,
+                        side_node_options(world.swarm().node)};
   std::uint64_t number = 0;
   for (const auto scene : scenes) {
     Rng rng = world.rng().derive("scene", number++);

@@ -1,7 +1,9 @@
 #include "sim/features/backup/settings_drill.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -10,7 +12,11 @@
 #include <string>
 #include <vector>
 
+#include "restore/archive/archive_restore.h"
+#include "restore/archive/archived_settings.h"
+#include "sim/clients/requests.h"
 #include "sim/features/backup/drill_site.h"
+#include "sim/machine/store/memory_store.h"
 
 namespace lockstep::sim {
 namespace {
@@ -41,11 +47,13 @@ class SettingsDrill {
 
   void run() {
     if (!drill_.wait_for_archive(cluster_)) return;
-    std::vector<DrillSettings> at_mark;
-    for (std::size_t round = 0; round < kSettingsRounds; ++round) {
+    for (std::size_t round = 0; round < (expires_ ? 3 : 1) * kSettingsRounds; ++round) {
+      // Two changes can follow each other without a write.
+      if (rng_.chance(1, 4) && !change_setting()) return;
       if (!change_setting() || !drill_.add_mark(cluster_, std::to_string(round))) return;
-      at_mark.push_back(settings_);
+      at_mark_.push_back(settings_);
       drill_.pass(2 * kDrillClockSkew);
+      if (!check_restorable_marks()) return;
     }
     if (!drill_.wait_for_backup(cluster_, kSettingsBackupKey)) return;
     drill_.pass(2 * kSettingsBackupInterval);
@@ -54,6 +62,7 @@ class SettingsDrill {
     drill_.pass(seconds(3));
     if (!drill_.wait_for_archive(cluster_)) return;
     cluster_.stop();
+    if (!check_restorable_marks() || (rng_.chance(1, 4) && !upgrade_from_old_backup())) return;
 
     if (!recover({.key = kSettingsBackupKey}, settings_, "the backup")) return;
     api::AutoRestoreOptions archive{.key = SideCluster::kArchive, .is_archive = true};
@@ -68,7 +77,7 @@ class SettingsDrill {
       archive.point.index = mark.index;
     else
       archive.point.time = {mark.acknowledged.unix_ms + (kDrillClockSkew / milliseconds(1))};
-    recover(archive, at_mark[chosen],
+    recover(archive, at_mark_[chosen],
             fmt::format("the {} of {}", archive.point.time ? "time" : "index", mark.table));
   }
 
@@ -79,6 +88,50 @@ class SettingsDrill {
     return {.flags = {.backup = api::BackupOptions{.key = kSettingsBackupKey,
                                                    .interval = kSettingsBackupInterval}},
             .archive = policy};
+  }
+
+  // Does what `lockstep restore` does. A mark that retention has left restorable must have kept its
+  // settings too.
+  bool check_restorable_marks() {
+    MemoryStore store;
+    for (const auto& [key, object] : drill_.store().objects()) store.objects[key] = object.bytes;
+    const restore::ArchiveSource source{.store = store, .prefix = SideCluster::kArchive};
+    auto listing = restore::ArchiveListing::read(source, "");
+    if (!listing)
+      return drill_.expect("archive loses part of its window", false, listing.error().text);
+    for (std::size_t i = 0; i < at_mark_.size(); ++i) {
+      const LogIndex index = drill_.written(cluster_).at(i).index;
+      MemoryFile file;
+      const auto restored =
+          restore::restore_from_archive(source, *listing, {.point = {.index = index}}, file);
+      if (!restored) continue;  // It has expired, or is not archived yet.
+      const restore::ArchivedSettings found =
+          restore::find_archived_settings(source, listing->histories(), restored->history, index)
+              .value();
+      const std::string names = found.settings ? found.settings->names() : "unknown";
+      const bool is_right = std::ranges::all_of(at_mark_[i], [&](const auto& setting) {
+        return setting.first == "foreign_keys" ? restored->origin.foreign_keys == setting.second
+                                               : names.contains(setting.first) == setting.second;
+      });
+      if (!drill_.expect("restored cluster has other settings",
+                         is_right && found.settings && found.warning.empty(),
+                         fmt::format("index {} had the settings {}, but the archive gives: {}. {}",
+                                     index.value, at_mark_[i], names, found.warning)))
+        return false;
+    }
+    return true;
+  }
+
+  // Release 0.7.0 omits the last field of the label. The upgraded cluster must replace that backup.
+  bool upgrade_from_old_backup() {
+    std::string& label = drill_.store().objects().at(kSettingsBackupKey).label.cluster;
+    label.resize(label.rfind('.'));
+    cluster_.start();
+    has_lost_leader_ = true;
+    if (!drill_.marks(cluster_)) return false;
+    drill_.pass(seconds(3));
+    cluster_.stop();
+    return true;
   }
 
   bool change_setting() {
@@ -96,6 +149,10 @@ class SettingsDrill {
       cluster_.crash(*leader, {.power = rng_.chance(1, 2)}, milliseconds(50));
       has_lost_leader_ = true;
     }
+    // The leader must then find the settings without the entry that has changed them.
+    if (const auto leader = cluster_.leader(); leader && fault == 4)
+      cluster_.send(*leader, http_request("POST", "/snapshot?trailing_logs=1"),
+                    [](const std::optional<std::string>&) {});
     return true;
   }
 
@@ -140,6 +197,7 @@ class SettingsDrill {
                           {"concurrent_transactions", false},
                           {"foreign_keys", false},
                           {"stream_foreign_keys", false}};
+  std::vector<DrillSettings> at_mark_;
   std::uint64_t records_ = 0;  // Settings records that have reached the bucket.
   bool has_lost_leader_ = false;
 };

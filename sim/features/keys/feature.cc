@@ -1,4 +1,5 @@
 // The expiry of idempotency keys, and their room on full disks.
+#include "sim/clients/drills/drills.h"
 #include "sim/features/features.h"
 #include "sim/features/keys/full_disk_drill.h"
 #include "sim/features/keys/key_sender.h"
@@ -37,7 +38,8 @@ Feature keys_feature() {
       {"expiring_keys", [](std::uint64_t, const Swarm& swarm) { return swarm.expires_keys; },
        [](World& world, TimePoint until) { world.part<KeySender>().start(until); }},
   };
-  feature.drills = {{"full_disk_drill", 10, 1, nullptr, run_full_disk_drill}};
+  feature.drills = {{"full_disk_drill", 10, 1,
+                     [](Rng& rng, Swarm& swarm) { vary_voters(rng, swarm); }, run_full_disk_drill}};
   return feature;
 }
 

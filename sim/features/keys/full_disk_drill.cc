@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "sim/clients/answer.h"
@@ -53,7 +54,11 @@ class FullDiskDrill : public Drill {
   enum class Route : std::uint8_t { execute, autocommit, script, transaction };
 
   void fill_disks() {
-    for (std::size_t i = 0; i < world_.size(); ++i) {
+    // The quota is what a quorum has room for, so the other voters may be one short of a quorum.
+    full_ = draw_order(rng_, swarm_.nodes);
+    if (rng_.chance(1, 2)) full_.resize((swarm_.nodes + 1) / 2);
+    if (swarm_.learner) full_.push_back(swarm_.nodes);
+    for (const std::size_t i : full_) {
       SimDisk& disk = world_.machine(i).disk();
       auto file = disk.open(kForeignFile, env::OpenMode::create);
       CHECK(file && (*file)->truncate(kForeignFileBytes) && (*file)->sync() && disk.sync_dir());
@@ -64,7 +69,7 @@ class FullDiskDrill : public Drill {
   }
 
   void free_disks() {
-    for (std::size_t i = 0; i < world_.size(); ++i) {
+    for (const std::size_t i : full_) {
       SimDisk& disk = world_.machine(i).disk();
       CHECK(disk.remove(kForeignFile) && disk.sync_dir());
       disk.set_capacity(SimDisk::kUnbounded);
@@ -135,9 +140,12 @@ class FullDiskDrill : public Drill {
   }
 
   bool delete_rows() {
-    const std::optional<api::Request> request = prepare(draw_route(), kDeleteTwo);
-    if (!request) return true;
-    if (rng_.chance(1, 2)) send_and_lose(*request);
+    const Route route = draw_route();
+    const std::optional<api::Request> request = prepare(route, kDeleteTwo);
+    if (!request)
+      return expect("healthy request failed", false, "a small deletion cannot begin on full disks");
+    const bool is_lost = rng_.chance(1, 2);
+    if (is_lost) send_and_lose(*request);
     for (int attempt = 0; attempt < kDeletionAttempts; ++attempt) {
       const auto response = world_.ask(rng_.below(world_.size()), *request);
       if (response && !expect("healthy request failed", !response->body.contains("is full"),
@@ -148,7 +156,9 @@ class FullDiskDrill : public Drill {
         return true;
       }
       // The manual says that nothing was committed with the key.
-      if (response && response->body.contains("STREAM_EXPIRED")) return true;
+      if (response && response->body.contains("STREAM_EXPIRED"))
+        return expect("healthy request failed", is_lost && route == Route::transaction,
+                      "the only attempt of a small deletion got " + response->body);
       world_.run_for(milliseconds(250));
     }
     return expect("no progress", false, "a small deletion keeps failing on full disks");
@@ -157,7 +167,8 @@ class FullDiskDrill : public Drill {
   bool check_rows() {
     const auto response = world_.ask(leader(), http_request("POST", "/db/query?level=strong",
                                                             R"(["SELECT count(*) FROM doomed"])"));
-    if (!response || !has_succeeded(*response)) return true;
+    if (!response || !has_succeeded(*response))
+      return expect("healthy request failed", false, "a strong read failed on full disks");
     const std::uint64_t count = JsonCheck(response->body).number("/results/0/values/0/0");
     const std::string text = fmt::format(
         "the table has {} rows after deletions on full disks, and should have {}", count, rows_);
@@ -169,11 +180,12 @@ class FullDiskDrill : public Drill {
   bool check_other_write_is_refused() {
     world_.run_for(seconds(4));
     const auto request = prepare(draw_route(), "UPDATE doomed SET id = id + 0");
-    const auto response = request ? world_.ask(0, *request) : std::nullopt;
+    const auto response = request ? world_.ask(rng_.below(world_.size()), *request) : std::nullopt;
     return !response || expect("unexpected response", !has_succeeded(*response),
                                "an UPDATE has stored its idempotency key in the disks' reserve");
   }
 
+  std::vector<std::size_t> full_;  // The machines whose disks are full.
   std::uint64_t keys_ = 0;
   std::uint64_t rows_ = kDoomedRows;
 };

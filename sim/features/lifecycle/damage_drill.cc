@@ -93,11 +93,17 @@ class DamageDrill {
 
   // Returns whether a write was acknowledged.
   bool write() {
-    const api::Request request{.method = "POST",
-                               .target = "/db/execute?transaction&raft_index",
-                               .headers = {{"content-type", "application/json"}},
-                               .body = R"j(["CREATE TABLE IF NOT EXISTS damage_drill(v)",)j"
-                                       R"j("INSERT INTO damage_drill VALUES(1)"])j"};
+    // The batch of a large write takes several blocks, which needs a large segment.
+    const bool is_large =
+        world_.swarm().node.log.segment_bytes >= (128U << 10U) && rng_.derive("size").chance(2, 3);
+    const char* const value = is_large ? "randomblob(9000)" : "1";
+    const api::Request request{
+        .method = "POST",
+        .target = "/db/execute?transaction&raft_index",
+        .headers = {{"content-type", "application/json"}},
+        .body = fmt::format(R"j(["CREATE TABLE IF NOT EXISTS damage_drill(v)",)j"
+                            R"j("INSERT INTO damage_drill VALUES({})"])j",
+                            value)};
     auto response = insist_at_leader(world_, request);
     if (!response) return false;
     const Answer answer = read_answer({.fate = Fate::answered, .response = std::move(*response)});

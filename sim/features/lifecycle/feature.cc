@@ -10,6 +10,8 @@
 #include "sim/features/lifecycle/reopen_drill.h"
 #include "sim/features/lifecycle/stall_drill.h"
 #include "sim/features/lifecycle/stop_drill.h"
+#include "sim/features/lifecycle/upgrade_drill.h"
+#include "sim/features/raft/read_drill.h"
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/life/damage.h"
@@ -28,6 +30,27 @@ void vary_stops(Rng& rng, Swarm& swarm) {
   swarm.write_queue.batch_size = one_of(rng, {1U, 3U, 128U});
 }
 
+void vary_drains(Rng& rng, Swarm& swarm) {
+  vary_stops(rng, swarm);
+  vary_voters(rng, swarm);
+  if (Rng upgrade = rng.derive("upgrade"); upgrade.chance(1, 2)) add_upgrade_drill(upgrade, swarm);
+}
+
+void vary_stalls(Rng& rng, Swarm& swarm) {
+  vary_voters(rng, swarm);
+  add_read_drill(rng.derive("reads"), swarm);
+}
+
+void vary_preferences(Rng& rng, Swarm& swarm) {
+  vary_voters(rng, swarm);
+}
+
+void vary_storage(Rng& rng, Swarm& swarm) {
+  vary_sizes(rng, swarm);
+  vary_buffers(rng, swarm);
+  vary_voters(rng, swarm);
+}
+
 void vary_removals(Rng& rng, Swarm& swarm) {
   vary_stops(rng, swarm);
   swarm.life.stop_when_removed = rng.chance(1, 4);
@@ -41,11 +64,13 @@ void vary_reaping(Rng& rng, Swarm& swarm) {
   vary_removals(rng, swarm);
   if (swarm.life.reap.voters > Duration::zero() && rng.chance(1, 2))
     swarm.life.reap.voters = milliseconds(900);
+  vary_leader(rng, swarm);
 }
 
 void vary_restarts(Rng& rng, Swarm& swarm) {
   vary_removals(rng, swarm);
   swarm.archives = rng.chance(2, 3);
+  vary_voters(rng, swarm);
 }
 
 void run_damage_scenes(World& world) {
@@ -111,13 +136,14 @@ Feature lifecycle_feature() {
   feature.tunables = mark_disruptive(feature.tunables);
   // The reopen drill is the last, because a plan may name several and it leaves corruption behind.
   feature.drills = {
+      {"upgrade_drill", 0, 3, nullptr, run_upgrade_drill},
       {"stop_drill", 35, 1, vary_restarts, run_stop_drill},
-      {"drain_drill", 30, 1, vary_stops, run_drain_drill},
+      {"drain_drill", 30, 1, vary_drains, run_drain_drill},
       {"removal_drill", 30, 3, vary_reaping, run_removal_drill},
-      {"stall_drill", 20, 3, nullptr, run_stall_drill},
-      {"preference_drill", 45, 3, nullptr, run_preference_drill},
-      {"damage_drill", 35, 3, vary_sizes, run_damage_scenes},
-      {"reopen_drill", 35, 3, vary_sizes, run_reopen_drill},
+      {"stall_drill", 20, 3, vary_stalls, run_stall_drill},
+      {"preference_drill", 45, 3, vary_preferences, run_preference_drill},
+      {"damage_drill", 35, 3, vary_storage, run_damage_scenes},
+      {"reopen_drill", 35, 3, vary_storage, run_reopen_drill},
   };
   return feature;
 }

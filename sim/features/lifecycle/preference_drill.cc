@@ -15,6 +15,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/drills/drill.h"
+#include "sim/clients/drills/drill_stream.h"
 #include "sim/clients/requests.h"
 #include "sim/world/world.h"
 #include "wire/frames.h"
@@ -58,9 +59,8 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
 
  private:
   struct Stream {
-    std::size_t entry = 0;
-    std::string baton = "null";  // As JSON.
-    std::string error = {};
+    DrillStream link;
+    std::string error = {};  // The first one, after which nothing is sent.
   };
 
   bool play_scene() {
@@ -238,24 +238,15 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
            expect_lead({});
   }
 
-  void run_sql(Stream& stream, std::string_view sql) {
-    send(stream, fmt::format(R"({{"type":"execute","stmt":{{"sql":"{}"}}}})", sql));
+  Stream open_stream() { return {.link = DrillStream(world_, rng_.below(world_.size()))}; }
+
+  static void run_sql(Stream& stream, std::string_view sql) {
+    if (stream.error.empty()) stream.error = stream.link.run(sql);
   }
 
-  void send(Stream& stream, const std::string& request) {
-    if (!stream.error.empty()) return;
-    const std::string body =
-        fmt::format(R"({{"baton":{},"requests":[{}]}})", stream.baton, request);
-    const auto response = world_.ask(stream.entry, http_request("POST", "/v2/pipeline", body),
-                                     kPreferenceResponseBound);
-    if (!response) {
-      stream.error = "no response";
-      return;
-    }
-    const JsonCheck json(response->body);
-    if (response->status != 200 || json.at("/results/0/type") != "ok")
-      stream.error = response->body;
-    stream.baton = '"' + json.at("/baton") + '"';
+  static void commit(Stream& stream) {
+    run_sql(stream, "COMMIT");
+    if (stream.error.empty()) stream.error = stream.link.close();
   }
 
   // Runs a transaction until `span` has passed or the target leads, and commits it.
@@ -271,8 +262,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
       world_.run_for(kPreferenceThinkTime);
     }
     const bool has_moved = world_.leader() == target_;
-    run_sql(stream, "COMMIT");
-    send(stream, R"({"type":"close"})");
+    commit(stream);
     expect("preferred leader cost a request", stream.error.empty(),
            "a transaction failed: " + stream.error);
     return has_moved;
@@ -281,7 +271,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   // No other leader can continue a stream with a TEMP table, or a transaction without a record.
   bool outlast_transaction() {
     if (!prefer({target_})) return false;
-    Stream stream{.entry = rng_.below(world_.size())};
+    Stream stream = open_stream();
     if (rng_.chance(1, 3)) {
       transact(stream, kPreferenceLongWork, true);
       return expect_lead({});
@@ -298,7 +288,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   // A transaction that the next leader can repeat does not delay the transfer.
   bool move_transaction() {
     if (!prefer({target_})) return false;
-    Stream stream{.entry = rng_.below(world_.size())};
+    Stream stream = open_stream();
     const bool has_moved = transact(stream, kPreferredAfter + kPreferredWithin);
     return expect("preferred leader does not lead", has_moved,
                   name_of(target_) + " waits for a transaction that it could continue");
@@ -309,7 +299,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   bool move_stalled_transaction() {
     constexpr std::string_view kStamp = "UPDATE stalled SET {} = 1000 * unixepoch('subsec')";
     if (!execute("CREATE TABLE IF NOT EXISTS stalled AS SELECT 0 AS slow, 0 AS fast")) return false;
-    Stream stream{.entry = rng_.below(world_.size())};
+    Stream stream = open_stream();
     run_sql(stream, "BEGIN");
     run_sql(stream, fmt::format(kStamp, "slow"));
     world_.run_for(swarm_.node.streams.idle_timeout + seconds(1));
@@ -318,8 +308,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     const WallTime clock_of_target = world_.machine(target_).clock().wall();
     if (!post(leader(), "/leader?wait", fmt::format(R"({{"id":"{}"}})", name_of(target_))))
       return false;
-    run_sql(stream, "COMMIT");
-    send(stream, R"({"type":"close"})");
+    commit(stream);
     if (!expect("preferred leader cost a request", stream.error.empty(),
                 "a transaction failed: " + stream.error))
       return false;

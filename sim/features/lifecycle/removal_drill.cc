@@ -33,7 +33,7 @@ class RemovalDrill : public Drill {
     constexpr std::array kScenes = {&D::remove_from_bare_quorum, &D::remove_from_bare_quorum,
                                     &D::remove_running_node,     &D::remove_reopening_node,
                                     &D::remove_node_once_ready,  &D::remove_between_changes,
-                                    &D::stop_removed_node};
+                                    &D::stop_removed_node,       &D::remove_dead_node};
     if (!settle()) return;
     if (reaps()) {
       rng_.chance(2, 3) ? lose_probe_replies() : regain_leadership();
@@ -85,6 +85,18 @@ class RemovalDrill : public Drill {
                     name_of(victim), up - 1, voters - 1));
   }
 
+  // The voters that run are a majority of those that remain, so the leader must accept this.
+  void remove_dead_node() {
+    const std::size_t victim = draw_follower();
+    world_.crash(victim, {}, std::nullopt);
+    const std::size_t other = draw_follower();
+    if (swarm_.nodes >= 5) world_.crash(other, {}, std::nullopt);
+    world_.run_for(milliseconds(rng_.below(3'000)));
+    const std::size_t via = world_.machine(other).running() ? other : leader();
+    expect("removal mishandled", remove(via, victim),
+           name_of(victim) + " is down, but cannot be removed from a cluster that has a majority");
+  }
+
   bool remove(std::size_t via, std::size_t victim) {
     const auto response = request_removal(via, victim);
     // A reply may be lost when the leader removes itself or the node that forwards.
@@ -106,7 +118,11 @@ class RemovalDrill : public Drill {
   void remove_running_node() {
     const std::size_t victim = rng_.below(world_.size());
     const std::uint64_t process = world_.machine(victim).process_start();
-    if (remove(rng_.below(world_.size()), victim)) expect_exit(victim, process);
+    const std::size_t via = rng_.below(world_.size());
+    const bool may_lose_reply = victim == via || victim == leader();
+    if (remove(via, victim)) return expect_exit(victim, process);
+    expect("removal mishandled", may_lose_reply,
+           name_of(victim) + " cannot be removed from a healthy cluster");
   }
 
   // Only the process, and not its reopened node, has learned that it is a member.

@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "sim/machine/util/draws.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -55,7 +56,8 @@ class ReopenDrill {
 
   void install_snapshot() {
     if (!converge()) return;
-    const std::size_t lagging = (*world_.leader() + 1) % world_.size();
+    const std::size_t lagging =
+        (*world_.leader() + rng_.between(1, world_.size() - 1)) % world_.size();
     const LogIndex last = isolate(lagging);
     const bool has_written = write_beyond(last + world_.swarm().node.log_keep_entries + 1, lagging);
     for (std::size_t i = 0; has_written && i < world_.size(); ++i)
@@ -81,13 +83,14 @@ class ReopenDrill {
   void tear_append() {
     if (!converge()) return;
     const std::size_t victim = rng_.below(world_.size());
+    const Loss loss = one_of(rng_, {Loss::torn_512, Loss::torn_512, Loss::subset, Loss::prefix});
     const Subscription watching = world_.on_log_write.subscribe(
-        [&world = world_, victim, is_due = true](std::size_t number) mutable {
+        [&world = world_, victim, loss, is_due = true](std::size_t number) mutable {
           if (number == victim && std::exchange(is_due, false))
-            world.crash_in_job(victim, 0, {.power = true, .loss = Loss::torn_512},
-                               milliseconds(50));
+            world.crash_in_job(victim, 0, {.power = true, .loss = loss}, milliseconds(50));
         });
-    world_.ask(*world_.leader(), reopen_drill_write("randomblob(2000)"));
+    world_.ask(*world_.leader(),
+               reopen_drill_write(one_of(rng_, {"randomblob(2000)", "randomblob(10000)"})));
     world_.run_for(world_.swarm().node.raft.election_timeout);
     converge();
   }

@@ -40,8 +40,9 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
     for (std::size_t i = 0; i < world_.size(); ++i)
       if (world_.is_lost(i)) return;
     if (!settle()) return;
-    for (std::size_t i = 0; i < world_.size(); ++i)
-      if (!restart_under_load(i)) return;
+    Rng order = world_.rng().derive("stop drill order");
+    for (const std::size_t each : draw_order(order, world_.size()))
+      if (!restart_under_load(each)) return;
     // Two clocks may differ by 10 %, so the delays of the nodes do not end together.
     const Duration skew = swarm_.life.shutdown_delay / 10;
     if (longest_round(swarm_) + skew < kDrillQuietPeriod && !restart_all()) return;
@@ -253,7 +254,9 @@ class StopDrill : public std::enable_shared_from_this<StopDrill> {
 
   void reap_and_rejoin() {
     const std::size_t leader = *world_.leader();
-    const std::size_t number = (leader + 1) % world_.size();
+    const std::size_t number =
+        (leader + world_.rng().derive("reaped member").between(1, world_.size() - 1)) %
+        world_.size();
     const api::ReapTimeouts& timeouts = swarm_.life.reap;
     const Duration timeout = number < swarm_.nodes ? timeouts.voters : timeouts.read_replicas;
     if (timeout == Duration::zero()) return;

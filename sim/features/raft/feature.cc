@@ -2,6 +2,8 @@
 #include <variant>
 #include "sim/features/features.h"
 #include "sim/features/raft/conduct_oracle.h"
+#include "sim/features/raft/leader_change_drill.h"
+#include "sim/features/raft/read_drill.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/settings.h"
 #include "sim/world/world.h"
@@ -75,6 +77,9 @@ Feature raft_feature() {
   feature.defences = {
 #include "sim/features/raft/defences.inc"
   };
+  // These two have no seeds of their own.
+  feature.drills = {{"leader_change_drill", 0, 3, nullptr, run_leader_change_drill},
+                    {"read_drill", 0, 3, nullptr, run_read_drill}};
   feature.attach = watch_conduct;
   return feature;
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -9,6 +10,7 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/drills/drill.h"
+#include "sim/clients/drills/drills.h"
 #include "sim/clients/requests.h"
 #include "sim/machine/util/draws.h"
 #include "sim/world/world.h"
@@ -37,8 +39,9 @@ class CompactionDrill : public Drill {
         world_.ask(follower, http_request("POST", "/db/query?level=none",
                                           R"(["SELECT count(*) FROM compaction_drill"])"));
     const std::string count = rows ? JsonCheck(rows->body).at("/results/0/values/0/0") : "no";
-    expect("acknowledged row lost", count == std::to_string(sent_),
-           fmt::format("{} has {} rows after {} commits", name_of(follower), count, sent_));
+    if (expect("acknowledged row lost", count == std::to_string(sent_),
+               fmt::format("{} has {} rows after {} commits", name_of(follower), count, sent_)))
+      overlap_snapshots();
   }
 
  private:
@@ -48,6 +51,43 @@ class CompactionDrill : public Drill {
     std::string failure;
     bool compacts = false;
   };
+
+  // A request with trailing_logs arrives while a snapshot is running that lacks the latest write.
+  // The node is a follower, because a leader also keeps entries for its followers.
+  bool overlap_snapshots() {
+    Machine& machine = world_.machine(draw_follower());
+    const node::Node& node = machine.node();
+    const char* const write = "REPLACE INTO compaction_drill(rowid, v) VALUES(1, random())";
+    if (!execute(write) || !converge()) return false;
+    machine.hold_applier(true);
+    for (std::uint64_t left = rng_.between(1, 6); left > 0; --left)
+      if (!execute(write)) return false;
+    const LogIndex last = world_.machine(leader()).node().applied();
+    world_.run_until(
+        [&] { return std::min(node.core().commit(), node.core().durable_index()) >= last; },
+        kCompactionDrillBound);
+
+    const DiskSpeed speed = machine.disk_speed();
+    machine.set_disk_speed({.sync_min = milliseconds(20), .sync_max = milliseconds(20)});
+    machine.as_step([](node::Node& own) { own.snapshot({}, [](const auto&) {}); });
+    world_.run_for(milliseconds(1));
+    machine.set_disk_speed(speed);
+    machine.hold_applier(false);
+    world_.run_until([&] { return node.applied() >= last; }, kCompactionDrillBound);
+
+    const std::uint64_t trailing = rng_.between(1, 3);
+    const LogIndex expected =
+        std::max(node.core().first_index(), LogIndex{last.value - trailing + 1});
+    const auto response =
+        world_.ask(machine.number(),
+                   http_request("POST", fmt::format("/snapshot?trailing_logs={}", trailing)));
+    const LogIndex first = node.core().first_index();
+    return expect("response breaks the HTTP API",
+                  response && response->status < 300 && first == expected,
+                  fmt::format("after POST /snapshot?trailing_logs={} at index {}, the log of {} "
+                              "begins at index {}; expected {}",
+                              trailing, last.value, machine.name(), first.value, expected.value));
+  }
 
   bool commit_while_compacting(std::uint64_t transactions) {
     // After this snapshot, which keeps the whole log, the next ones need no sync and are quick.
@@ -103,6 +143,7 @@ void configure_compaction_drill(Rng& rng, Swarm& swarm) {
       one_of(rng, {2'000U, 8'000U});
   swarm.node.cache_bytes_max = 200;
   swarm.tunables["raft_deferral_timeout"] = Duration(milliseconds(rng.between(2, 20))).count();
+  vary_voters(rng, swarm);
 }
 
 void run_compaction_drill(World& world) {

@@ -12,10 +12,12 @@
 
 #include "sim/clients/answer.h"
 #include "sim/clients/drills/drill.h"
+#include "sim/clients/drills/drills.h"
 #include "sim/clients/requests.h"
 #include "sim/features/storage/small_disk_oracle.h"
 #include "sim/machine/util/draws.h"
 #include "sim/world/world.h"
+#include "sql/util/file_layout.h"
 
 namespace lockstep::sim {
 namespace {
@@ -73,6 +75,8 @@ class SmallDiskDrill : public Drill {
     if (!take_victims_away()) return false;
     if (round_.obstacle == Obstacle::too_few_copies) stop_other_copies();
     oracle_->forbids_reuse = needs_larger_disk();
+    // The compaction may have sent a snapshot to a healthy follower.
+    oracle_->chunk_requests = 0;
     if (round_.obstacle == Obstacle::forced_recovery)
       world_.recover_all(std::vector<Duration>(world_.size(), milliseconds(1)));
     else
@@ -83,26 +87,42 @@ class SmallDiskDrill : public Drill {
     return converge() && check_rows();
   }
 
-  bool take_victims_away() {
-    const std::size_t led_by = leader();
+  void draw_victims() {
     victims_.clear();
+    if (round_.hits_two && swarm_.nodes < 5) victims_ = {draw_voting_follower(), swarm_.nodes};
     for (const std::size_t count = round_.hits_two ? 2 : 1; victims_.size() < count;)
       if (const std::size_t drawn = draw_follower(); !is_victim(drawn)) victims_.push_back(drawn);
-    for (const std::size_t victim : victims_) world_.crash(victim, {}, std::nullopt);
+  }
+
+  bool fill_wals(unsigned writes) {
+    for (; writes > 0; --writes)
+      if (!update_rows(1)) return false;
+    return true;
+  }
+
+  bool take_victims_away() {
+    if (!fill_wals(round_.victim_wal_writes) || !converge()) return false;
+    const std::size_t led_by = leader();
+    draw_victims();
+    for (const std::size_t victim : victims_) {
+      world_.crash(victim, round_.departure, std::nullopt);
+      if (round_.is_staggered && !update_rows(1)) return false;
+    }
     if (!update_rows()) return false;
     // A restart brings back the compacted entries of the newest log segment. Each update fills one.
     if (round_.obstacle == Obstacle::forced_recovery && !(update_rows() && update_rows()))
       return false;
     const LogIndex missed = committed();
-    if (!round_.is_corrupt && !compact_logs(missed)) return false;
+    if ((!round_.is_corrupt || round_.is_mixed) && !compact_logs(missed)) return false;
+    if (!fill_wals(round_.source_wal_writes)) return false;
     for (const std::size_t victim : victims_) {
-      if (round_.is_corrupt)
+      if (is_corrupt(victim))
         corrupt_page(victim, 0);
       else
         oracle_->stale[victim] = missed;
       if (round_.obstacle == Obstacle::too_small) leave_staged_part(victim);
       shrink_disk(victim, round_.obstacle == Obstacle::too_small ? kTooLittleSpace
-                                                                 : database_bytes(led_by) * 2 / 3);
+                                                                 : database_bytes(led_by) * 5 / 6);
     }
     return true;
   }
@@ -129,7 +149,7 @@ class SmallDiskDrill : public Drill {
                   name_of(victim) + " does not report that its snapshot waits for disk space"))
         return false;
     }
-    world_.run_for(seconds(3));
+    world_.run_for(round_.operator_delay);
     if (!expect(kMisreported, oracle_->chunk_requests == 0,
                 fmt::format("{} chunks were requested of a snapshot that has no room",
                             oracle_->chunk_requests)))
@@ -166,7 +186,7 @@ class SmallDiskDrill : public Drill {
       const Machine& machine = world_.machine(number);
       // A victim that has only its log to apply may have to wait for the source's vote.
       const bool is_current = machine.running() && machine.node().applied() >= needed;
-      return is_current || (round_.is_corrupt && machine.running());
+      return is_current || (is_corrupt(number) && machine.running());
     };
     const bool healed = world_.run_until(
         [&] {
@@ -211,11 +231,12 @@ class SmallDiskDrill : public Drill {
   }
 
   void hit_source(std::size_t source, SourceFault fault) {
-    if (fault == SourceFault::none) return;
+    // A victim that has healed can be the source of the other one.
+    if (fault == SourceFault::none || is_victim(source)) return;
     if (fault == SourceFault::has_bad_page) {
       damaged_source_ = source;
       corrupt_page(source, (database_bytes(source) / 4096) - 1);
-      return shrink_disk(source, database_bytes(source) * 2 / 3);
+      return shrink_disk(source, database_bytes(source) * 5 / 6);
     }
     world_.crash(source, {}, std::nullopt);
     if (fault != SourceFault::dies_and_others_lose_power) return;
@@ -223,12 +244,12 @@ class SmallDiskDrill : public Drill {
       if (i != source && !is_victim(i)) world_.crash(i, {.power = true}, milliseconds(10));
   }
 
-  bool update_rows() {
+  bool update_rows(std::size_t rows = kRowsPerWrite) {
     const auto first = static_cast<std::size_t>(rng_.below((kSmallDiskRows / 2) - kRowsPerWrite));
-    std::fill_n(&versions_.at(first), kRowsPerWrite, ++version_);
+    std::fill_n(&versions_.at(first), rows, ++version_);
     return execute(fmt::format(
         "UPDATE small_disk SET version = {}, body = randomblob(3000) WHERE id BETWEEN {} AND {}",
-        version_, first, first + kRowsPerWrite - 1));
+        version_, first, first + rows - 1));
   }
 
   bool check_rows() {
@@ -272,13 +293,15 @@ class SmallDiskDrill : public Drill {
     return expect("no progress", false, "the logs are not compacted");
   }
 
-  // A start truncates the WAL, so that counts as free.
+  // A start truncates the WAL to the frames of the manifest, so the rest counts as free.
   void shrink_disk(std::size_t number, std::uint64_t free_bytes) {
     SimDisk& disk = disk_of(number);
     std::uint64_t used = 0;
     for (const std::string& name : disk.names())
       if (name != "db.sqlite-wal") used += disk.contents(name).value().size();
-    disk.set_capacity(used + free_bytes);
+    const auto manifest = manifest_on(disk);
+    const std::uint64_t frames = manifest ? manifest->wal_frames : 0;
+    disk.set_capacity(used + std::max(free_bytes, (frames + 4) * sql::kFrameBytes));
   }
 
   void leave_staged_part(std::size_t number) {
@@ -296,6 +319,9 @@ class SmallDiskDrill : public Drill {
 
   [[nodiscard]] bool needs_larger_disk() const {
     return round_.obstacle == Obstacle::too_small || round_.obstacle == Obstacle::forced_recovery;
+  }
+  [[nodiscard]] bool is_corrupt(std::size_t victim) const {
+    return round_.is_corrupt != (round_.is_mixed && victim != victims_.front());
   }
   [[nodiscard]] bool is_victim(std::size_t number) const {
     return std::ranges::count(victims_, number) > 0;
@@ -320,19 +346,37 @@ class SmallDiskDrill : public Drill {
   std::array<int, kSmallDiskRows> versions_{};  // What the acknowledged updates have stored.
 };
 
-SmallDiskRound draw_small_disk_round(Rng& rng, std::size_t voters, bool is_last) {
+SmallDiskRound draw_small_disk_round(Rng& rng, const Swarm& swarm, bool is_last) {
   using enum SmallDiskRound::Obstacle;
   using Fault = SmallDiskRound::SourceFault;
   SmallDiskRound round;
   round.obstacle = one_of(rng, {none, none, none, too_small, too_few_copies});
   if (is_last && rng.chance(1, 4)) round.obstacle = forced_recovery;
-  round.hits_two = voters >= 5 && rng.chance(1, 2);
+  // Of four voters, those that are left would have no leader to offer a snapshot.
+  if (round.obstacle == too_few_copies && swarm.nodes == 4) round.obstacle = none;
+  round.hits_two =
+      (swarm.nodes >= 5 || (swarm.learner && round.obstacle == none)) && rng.chance(2, 3);
+  round.is_staggered = rng.chance(1, 2);
+  round.victim_wal_writes = one_of(rng, {0U, 3U, 12U});
+  round.source_wal_writes = one_of(rng, {0U, 3U, 12U});
+  round.departure.power = rng.chance(1, 2);
+  // A waiting node asks for a new offer every minute.
+  if (round.obstacle == too_small && rng.chance(1, 4)) round.operator_delay = seconds(65);
   // With a disk of exactly the size that was asked for, a larger snapshot of another source would
   // rightly have to wait.
   if (round.obstacle == too_small || round.obstacle == forced_recovery) return round;
   round.is_corrupt = rng.chance(1, 3);
+  round.is_mixed = round.hits_two && round.obstacle == none && rng.chance(1, 3);
+  if (round.is_corrupt || round.is_mixed) {
+    // A frame in the victim's WAL can hide its damaged page, and it then never asks for a snapshot.
+    round.victim_wal_writes = round.obstacle == none ? std::min(round.victim_wal_writes, 3U) : 0;
+    // The source's WAL counts twice, and here it also has the writes that the victim has missed.
+    round.source_wal_writes = std::min(round.source_wal_writes, 3U);
+  }
   round.source_fault = one_of(rng, {Fault::none, Fault::none, Fault::dies,
                                     Fault::dies_and_others_lose_power, Fault::has_bad_page});
+  // The corrupt victim may heal from the stale one, and both would then lack a third newer copy.
+  if (round.is_mixed) round.source_fault = Fault::none;
   round.crashes = one_of(rng, {0U, 1U, 1U, 3U});
   round.aims_at_rename = rng.chance(1, 4);
   round.crash_after = rng.below(round.aims_at_rename ? 3 : kReplacementOperations);
@@ -347,9 +391,10 @@ SmallDiskRound draw_small_disk_round(Rng& rng, std::size_t voters, bool is_last)
 void configure_small_disk_drill(Rng& rng, Swarm& swarm) {
   swarm.nodes = one_of<std::size_t>(rng, {3, 3, 5});
   swarm.node.log.segment_bytes = 16U << 10U;
-  swarm.node.checkpoint_wal_bytes = 32U << 10U;
+  swarm.node.checkpoint_wal_bytes = one_of(rng, {32U << 10U, 80U << 10U});
   swarm.node.image_piece_bytes = one_of(rng, {32U << 10U, 64U << 10U});
   swarm.tunables["log_retention_timeout"] = Duration(seconds(6)).count();
+  vary_voters(rng, swarm);
 }
 
 unsigned run_small_disk_rounds(World& world, std::span<const SmallDiskRound> rounds) {
@@ -360,7 +405,7 @@ void run_small_disk_drill(World& world) {
   Rng rng = world.rng().derive("small disk rounds");
   std::array<SmallDiskRound, 3> rounds;
   for (SmallDiskRound& round : rounds)
-    round = draw_small_disk_round(rng, world.swarm().nodes, &round == &rounds.back());
+    round = draw_small_disk_round(rng, world.swarm(), &round == &rounds.back());
   run_small_disk_rounds(world, rounds);
 }
 

@@ -27,9 +27,16 @@ struct SmallDiskRound {
     has_bad_page,  // Its own disk is small too.
   };
 
-  bool is_corrupt = false;  // Otherwise the node is stale.
-  bool hits_two = false;    // This needs five voters.
+  bool is_corrupt = false;    // Otherwise the node is stale.
+  bool hits_two = false;      // This needs five voters, or a read replica as the second victim.
+  bool is_mixed = false;      // The second victim is stale if the first is corrupt, and vice versa.
+  bool is_staggered = false;  // The second victim gets one more write than the first.
+  // These many small writes follow a checkpoint, on the victims and on the other nodes.
+  unsigned victim_wal_writes = 0;
+  unsigned source_wal_writes = 0;
+  Crash departure = {};  // How the victims go down.
   Obstacle obstacle = Obstacle::none;
+  Duration operator_delay = seconds(3);
   SourceFault source_fault = SourceFault::none;
   // The node dies this often, each time after so many disk operations from its next request on.
   unsigned crashes = 0;

@@ -18,13 +18,17 @@ bool has_database_file(const SimDisk& disk) {
 }
 
 LogIndex manifest_index_on(const SimDisk& disk) {
-  SimDisk copy(Rng(1));
-  copy.copy_from(disk, storage::kManifestName);
-  const auto manifest = storage::look_at_manifest(copy);
-  return manifest && *manifest ? (*manifest)->index : LogIndex{};
+  const auto manifest = manifest_on(disk);
+  return manifest ? manifest->index : LogIndex{};
 }
 
 }  // namespace
+
+std::optional<storage::DurableState> manifest_on(const SimDisk& disk) {
+  SimDisk copy(Rng(1));
+  copy.copy_from(disk, storage::kManifestName);
+  return storage::look_at_manifest(copy).value_or(std::nullopt);
+}
 
 std::size_t SmallDiskOracle::copies_required() const {
   return std::max<std::size_t>(2, ((world_.swarm().nodes - 1) / 2) + 1);

@@ -9,8 +9,12 @@
 #include <set>
 
 #include "sim/world/world.h"
+#include "storage/meta/manifest.h"
 
 namespace lockstep::sim {
+
+// Returns nullopt if the disk has no readable manifest.
+std::optional<storage::DurableState> manifest_on(const SimDisk& disk);
 
 class SmallDiskOracle {
  public:

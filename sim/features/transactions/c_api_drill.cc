@@ -24,7 +24,7 @@ class CApiDrill : public Drill {
   explicit CApiDrill(World& world) : Drill(world, "C API drill") {}
 
   void run() {
-    if (!settle()) return;
+    if (!settle() || (rng_.chance(1, 2) && !check_vectors())) return;
     for (const char* const sql : kSetup) add_statement(sql);
     if (!send(false)) return;
     const std::uint64_t temp_round = rng_.below(2 * kRounds);
@@ -50,7 +50,9 @@ class CApiDrill : public Drill {
       "CREATE TABLE hr_fact_notes(fact, note)",
       "CREATE VIEW hr_fact_view(label, twice) AS SELECT name, 2 * size FROM hr_facts",
       ("CREATE TRIGGER hr_fact_trigger AFTER UPDATE ON hr_facts BEGIN SELECT RAISE(FAIL, 'seven') "
-       "WHERE new.size = 7; INSERT INTO hr_fact_notes VALUES(new.id, 0); END")};
+       "WHERE new.size = 7; INSERT INTO hr_fact_notes VALUES(new.id, 0); END"),
+      ("CREATE TRIGGER hr_view_trigger INSTEAD OF INSERT ON hr_fact_view BEGIN INSERT OR FAIL INTO "
+       "hr_fact_notes(rowid) VALUES(new.label), (new.twice); END")};
   // The arguments are a conflict clause and two numbers.
   static constexpr std::array kWrites = {
       "INSERT {0} INTO hr_facts(id) VALUES({1}), ({2})",
@@ -60,6 +62,9 @@ class CApiDrill : public Drill {
       "INSERT {0} INTO hr_facts(parent) VALUES({1})",
       "INSERT {0} INTO hr_fact_notes(rowid) VALUES({1}), ({2})",
       "UPDATE {0} hr_facts SET size = {1} WHERE id < {2}",
+      "UPDATE {0} hr_facts SET parent = {1} WHERE id < {2}",
+      "INSERT {0} INTO hr_fact_view VALUES({1}, {2})",
+      "DELETE FROM hr_fact_notes WHERE rowid > {1} - 5",
       "DELETE FROM hr_facts WHERE id > {1}"};
   static constexpr std::array kClauses = {"", "OR FAIL", "OR IGNORE", "OR REPLACE", "OR ROLLBACK"};
   static constexpr std::array kControls = {"BEGIN", "BEGIN IMMEDIATE", "COMMIT", "ROLLBACK"};
@@ -68,6 +73,19 @@ class CApiDrill : public Drill {
       "SELECT * FROM hr_fact_view, hr_fact_notes LIMIT 1",
       "SELECT (SELECT note FROM hr_fact_notes), count(*) FROM hr_facts",
       "SELECT id FROM hr_facts ORDER BY name COLLATE missing", "SELECT * FROM hr_missing"};
+
+  // A foreign key in a table with a vector index makes the server check every write, which must
+  // change no result.
+  bool check_vectors() {
+    const auto response =
+        world_.ask(leader(), http_request("POST", "/settings", R"({"check_vectors":true})"));
+    return expect("healthy request failed", response && response->status == 200,
+                  "check_vectors cannot be turned on") &&
+           execute(
+               "CREATE TABLE IF NOT EXISTS hr_vectors(id INTEGER PRIMARY KEY, v F32_BLOB(2), "
+               "other REFERENCES hr_vectors)") &&
+           execute("CREATE INDEX IF NOT EXISTS hr_index ON hr_vectors(libsql_vector_idx(v))");
+  }
 
   const char* draw(const auto& texts) { return texts.at(rng_.below(texts.size())); }
 

@@ -1,5 +1,6 @@
 // Interactive transactions over Hrana.
 #include <algorithm>
+#include "sim/clients/drills/drills.h"
 #include "sim/features/features.h"
 #include "sim/features/transactions/c_api_drill.h"
 #include "sim/features/transactions/hrana_clients.h"
@@ -79,6 +80,8 @@ Feature transactions_feature() {
       {"queue_drill", 10, 1,
        [](Rng& rng, Swarm& swarm) {
          swarm.drills.emplace("c_api_drill");
+         vary_buffers(rng, swarm);
+         vary_voters(rng, swarm);
          add_retry_drill(rng, swarm);
        },
        run_queue_drill},

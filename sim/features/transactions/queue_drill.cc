@@ -30,7 +30,8 @@ class QueueDrill : public Drill {
     if (!expect("healthy request failed", begun && begun->status == 200, "BEGIN failed")) return;
     std::string singles;
     std::string transactions;
-    for (char name = 'a'; name <= 'f'; ++name) {
+    const auto last = static_cast<char>('a' + rng_.between(1, 11));
+    for (char name = 'a'; name <= last; ++name) {
       const bool is_single = rng_.chance(1, 2);
       (is_single ? singles : transactions) += name;
       if (!enqueue(name, is_single)) return;
@@ -68,7 +69,7 @@ class QueueDrill : public Drill {
                                : pipeline("null", "BEGIN EXCLUSIVE; " + insert + "; COMMIT", true);
     const std::size_t listed = node().writes().size();
     ++*unanswered_;
-    world_.clients().send(leader_, std::move(request), kQueueDrillBound,
+    world_.clients().send(rng_.below(world_.size()), std::move(request), kQueueDrillBound,
                           [unanswered = unanswered_](const Exchange&) { --*unanswered; });
     const auto is_listed = [&] { return node().writes().size() > listed; };
     return expect("no progress", world_.run_until(is_listed, kQueueDrillBound),

@@ -12,6 +12,7 @@ namespace {
 void vary_foreign_keys(Rng& rng, Swarm& swarm) {
   vary_sizes(rng, swarm);
   swarm.node.database.foreign_keys = rng.chance(2, 3);
+  vary_buffers(rng, swarm);
 }
 
 }  // namespace

@@ -109,7 +109,7 @@ class UndoDrill : public Drill {
     const std::string script = preview(round);
     if (script.empty()) return;
     const std::optional<api::Response> response =
-        world_.ask(leader(), http_request("POST", "/db/load", script));
+        world_.ask(rng_.below(world_.size()), http_request("POST", "/db/load", script));
     const State result = write({});
     if (response && response->status == 200 && !response->body.contains("\"error\""))
       return judge_result(round, result);
@@ -135,7 +135,7 @@ class UndoDrill : public Drill {
 
  private:
   std::string ask(const api::Request& request) {
-    const std::optional<api::Response> response = world_.ask(leader(), request);
+    const std::optional<api::Response> response = world_.ask(rng_.below(world_.size()), request);
     const bool is_ok = expect("healthy request failed", response && response->status == 200,
                               request.target + " failed");
     return is_ok && response ? response->body : "";

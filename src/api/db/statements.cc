@@ -86,7 +86,9 @@ Contact contact_of(const Context& context) {
   const auto& core = context.node.core();
   Contact contact{.leads = context.leads(), .age = {}, .lag = {}};
   if (const auto current = context.node.current_at()) contact.lag = context.clock.now() - *current;
-  if (const auto heard = core.leader_contact()) contact.age = context.clock.now() - *heard;
+  // The core forgets its last contact when an election begins. The node had one at current_at().
+  const auto heard = core.leader_contact();
+  contact.age = heard ? std::optional(context.clock.now() - *heard) : contact.lag;
   return contact;
 }
 
@@ -244,7 +246,8 @@ void read(Context& context, ExchangePtr exchange, node::ReadLevel level, std::st
   if (exchange->read_at) return read_at_index(context, std::move(exchange), std::move(command));
   const Params& params = exchange->params;
   if (level == node::ReadLevel::none && params.freshness > Duration::zero() &&
-      !is_fresh(contact_of(context), params.freshness, params.freshness_strict)) {
+      !is_fresh(contact_of(context), params.freshness, params.freshness_strict) &&
+      !(params.level == Level::automatic && LOCKSTEP_BUG(auto_ignores_freshness))) {
     return exchange->responder.answer(
         error_envelope(context, *exchange, "stale read", {Effect::none}));
   }

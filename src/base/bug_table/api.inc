@@ -29,6 +29,7 @@
 {"strong_read_unordered", "a strong read does not go through the log"},
 {"batch_renumbered", "a retried batch of queued writes gets a new sequence number"},
 {"freshness_ignored", "reads ignore the freshness parameter"},
+{"auto_ignores_freshness", "a read replica ignores the freshness parameter at the level auto"},
 {"lag_ignored", "reads ignore the freshness_strict parameter"},
 {"rendered_rows_kept", "the rows that a read worker has rendered are rendered a second time"},
 {"restarted_read_keeps_rows",
