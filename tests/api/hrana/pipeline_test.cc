@@ -239,5 +239,18 @@ TEST(HranaPipeline, a_claim_and_its_stamps_do_not_change_the_digest) {
       parsed(execute("S")).digest);
 }
 
+// A chain that has stored its outcomes must be a chain for every later release.
+TEST(HranaPipeline, a_chain_has_at_most_1024_statements) {
+  const auto length_of = [](int statements) {
+    std::string steps = R"({"stmt":{"sql":"S"}})";
+    for (int i = 1; i < statements; ++i)
+      steps +=
+          R"(,{"stmt":{"sql":"S"},"condition":{"type":"ok","step":)" + std::to_string(i - 1) + "}}";
+    return chain_length(parsed(R"({"type":"batch","batch":{"steps":[)" + steps + "]}}"));
+  };
+  EXPECT_EQ(length_of(1024), 1024U);
+  EXPECT_EQ(length_of(1025), 0U);
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::api::hrana

@@ -154,5 +154,11 @@ TEST_F(ChangeCaptureTest, the_start_up_check_passes_exactly_if_the_values_are_ri
   EXPECT_TRUE(check_capture({.row_ids_only = true}));
 }
 
+TEST_F(ChangeCaptureTest, a_row_above_32_mib_is_an_event_without_values) {
+  events_of({"CREATE TABLE t(n, body)"});
+  EXPECT_EQ(events_of({"INSERT INTO t VALUES(7, zeroblob(32 << 20)), (8, '')"}),
+            "I t 1!; I t 2=8; ");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

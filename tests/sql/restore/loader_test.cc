@@ -279,5 +279,17 @@ TEST_F(Loader, a_table_of_keys_that_is_no_such_table_is_refused) {
   EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 1");
 }
 
+TEST_F(Loader, keeps_all_keys_but_only_the_newest_64_mib_of_their_responses) {
+  const auto update = [this](int key) {
+    return rig.run({"UPDATE old SET v = v + 1 RETURNING zeroblob(1000000)"},
+                   {.key = std::to_string(key)});
+  };
+  for (int key = 0; key < 70; ++key) update(key);
+  ASSERT_EQ(load(made_by_sqlite("CREATE TABLE old(v); INSERT INTO old VALUES(0)")), "");
+  EXPECT_TRUE(update(0).contains("was carried out before"));
+  EXPECT_GT(update(3).size(), 1'000'000U);
+  EXPECT_EQ(rig.query({"SELECT v FROM old"}), "v [] 0");
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql

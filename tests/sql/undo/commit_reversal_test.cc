@@ -343,5 +343,19 @@ TEST_F(CommitReversalTest, only_the_load_of_an_undo_keeps_the_autoincrement_coun
   }
 }
 
+// Each row needs the seat that the next one has taken, and a later row has the last seat.
+TEST_F(CommitReversalTest, a_chain_of_more_than_100_blocked_rows_is_refused) {
+  const auto undo_shift = [this](int seats) {
+    return undo(
+        fmt::format("CREATE TABLE s(id INTEGER PRIMARY KEY, seat UNIQUE); WITH n(i) AS (SELECT 1 "
+                    "UNION ALL SELECT i + 1 FROM n LIMIT {}) INSERT INTO s SELECT i, i FROM n",
+                    seats),
+        "UPDATE s SET seat = seat - 1", fmt::format("INSERT INTO s(seat) VALUES({})", seats));
+  };
+  EXPECT_EQ(undo_shift(90), "no script");
+  const std::string error = undo_shift(110);
+  EXPECT_TRUE(error.contains("a chain of more than 100")) << error;
+}
+
 }  // namespace THIS_FILE
 }  // namespace lockstep::sql
