@@ -6,7 +6,7 @@ namespace lockstep::sim {
 
 Feature descriptions_feature() {
   Feature feature{.name = "descriptions"};
-  feature.drills = {{"description_drill", 10, 3, nullptr, run_description_drill}};
+  feature.drills = {{"description_drill", 25, 3, nullptr, run_description_drill}};
   return feature;
 }
 
