@@ -33,8 +33,8 @@ void serve_root(Context&, ExchangePtr exchange) {
 // fail for lack of a leader, but it must fail while the node stops.
 void serve_health(Context& context, ExchangePtr exchange) {
   const bool is_stopping = context.options.is_stopping && context.options.is_stopping();
-  const bool fails =
-      is_stopping || (LOCKSTEP_BUG(health_needs_leader) && !context.node.core().leader());
+  const bool fails = (is_stopping && !LOCKSTEP_BUG(health_ignores_stop)) ||
+                     (LOCKSTEP_BUG(health_needs_leader) && !context.node.core().leader());
   Response response = fails ? text_response(503, "shutting down") : empty_response(200);
   add_node_facts(context, exchange->request, response);
   exchange->responder.answer(std::move(response));

@@ -123,6 +123,19 @@ std::string encode_operation(const Operation& operation) {
   return text + "}";
 }
 
+// "Lost streams" in docs/reference/hrana.md lists the errors that come with X-Lockstep-Reason.
+bool needs_reason(const Reply& reply) {
+  const auto has_reason = [](const Outcome& outcome) {
+    const std::string& code = outcome.code;
+    return code == "STREAM_EXPIRED" || code == "BATON_REUSED" || code == "TRANSACTION_ABORTED" ||
+           code == "TRANSACTION_TIMEOUT" || code == "OUTCOME_UNKNOWN";
+  };
+  return has_reason(reply.error) ||
+         std::ranges::any_of(reply.results, [&has_reason](const std::vector<Outcome>& outcomes) {
+           return std::ranges::any_of(outcomes, has_reason);
+         });
+}
+
 // Reads a response. After a missing member or a wrong type it goes on with empty values.
 class ReplyDecoder {
  public:
@@ -137,7 +150,8 @@ class ReplyDecoder {
       const json::value rows = parse(take_line(rest));
       for (const json::value& row : list_of(rows)) add_row(row, parts);
     }
-    require(has_header(response, "Content-Type", "application/x-ndjson") == !parts.rows.empty());
+    const bool is_in_parts = !parts.rows.empty();
+    require(has_header(response, "Content-Type", "application/x-ndjson") == is_in_parts);
     is_lost_ = has_header(response, "X-Lockstep-Stream", "lost");
     is_stored_ = has_header(response, "X-Lockstep-Replayed", "true");
     // Without the option, only this header hints at a lost stream.
@@ -153,10 +167,14 @@ class ReplyDecoder {
       if (!at(head, "baton").is_null()) reply.baton = text_at(head, "baton");
       require(at(head, "base_url").is_null());
       require(!is_stored_ || call_.options.resume || reply.baton.empty());
+      // Without a key, the transcript judges a missing baton.
+      require(!reply.baton.empty() || call_.closes() || call_.key.empty() || is_stored_);
       if (has_lines) reply.results.push_back(cursor_of(rest));
       if (!has_lines) reply.results = results_of(list_at(head, "results"));
-      if (!parts.rows.empty()) put_first(std::move(parts), reply);
+      if (is_in_parts) put_first(std::move(parts), reply);
     }
+    if (!is_stored_ && !is_in_parts && needs_reason(reply))
+      require(!header_of(response, "X-Lockstep-Reason").empty());
     const Outcome* const error = reply.first_error();
     require(is_lost_ ? call_.options.loss
                      : !call_.options.loss || error == nullptr ||

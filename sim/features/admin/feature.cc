@@ -1,6 +1,7 @@
 // Users, permissions, status pages and the requests of operators.
 #include "sim/clients/drills/drills.h"
 #include "sim/features/admin/admin_client.h"
+#include "sim/features/admin/health_oracle.h"
 #include "sim/features/admin/join_oracle.h"
 #include "sim/features/admin/statistics_oracle.h"
 #include "sim/features/admin/users.h"
@@ -31,6 +32,7 @@ Feature admin_feature() {
       {"statistics_drill", 20, 1, vary_sizes, run_statistics_drill},
   };
   feature.attach = [](World& world) {
+    watch_health_checks(world);
     SimUsers* const users = users_of(world);
     if (users == nullptr) return;
     world.clients().on_send = &SimUsers::sign;

@@ -80,6 +80,7 @@ api::Request feed_request_after(std::uint64_t since, std::int64_t timestamp) {
 
 void take_feed(World& world, std::uint64_t since, const api::Response& response) {
   ChangeOracle& oracle = changes_of(world)->oracle();
+  oracle.judge_status(world.now(), since, response.status);
   if (response.status == 200) oracle.read(world.now(), since, response.body);
   if (response.status == 410) oracle.refused(world.now(), since, response.body);
 }
@@ -220,9 +221,11 @@ void ChangeClient::read_one_table(std::size_t machine) {
   request.target += "&tables=" + table;
   world_.clients().send(machine, std::move(request), kChangeTimeout,
                         [this, table, since](const Exchange& exchange) {
+                          ChangeOracle& oracle = changes_of(world_)->oracle();
+                          if (exchange.fate == Fate::answered)
+                            oracle.judge_status(world_.now(), since, exchange.response.status);
                           if (exchange.fate == Fate::answered && exchange.response.status == 200)
-                            changes_of(world_)->oracle().read_table(world_.now(), table, since,
-                                                                    exchange.response.body);
+                            oracle.read_table(world_.now(), table, since, exchange.response.body);
                           later(&ChangeClient::read);
                         });
 }

@@ -101,6 +101,18 @@ void ChangeOracle::refused(TimePoint now, std::uint64_t since, std::string_view 
   skip_to(floor, 0);
 }
 
+// Status 409 says that capture is off, but every node of the run captures. A node reads only after
+// it has applied `since`, so it has the change log if a captured commit precedes that position.
+void ChangeOracle::judge_status(TimePoint now, std::uint64_t since, unsigned status) {
+  if (commits_.empty() || since < commits_.begin()->first) return;
+  violations_.judged(kFeedBroken);
+  if (status == 409)
+    violations_.report(now, kFeedBroken,
+                       fmt::format("a read after index {} got status 409, although capture has "
+                                   "been on since index {}",
+                                   since, commits_.begin()->first));
+}
+
 void ChangeOracle::skip_to(std::uint64_t index, std::int64_t timestamp) {
   if (index <= position_) return;
   while (position_ < index) missed_.insert(++position_);
@@ -174,6 +186,7 @@ std::int64_t ChangeOracle::timestamp_at(std::uint64_t index) const {
 }
 
 void ChangeOracle::read_other_history(TimePoint now, std::uint64_t since, unsigned status) {
+  judge_status(now, since, status);
   violations_.judged(kFeedBroken);
   if (status == 200)
     violations_.report(

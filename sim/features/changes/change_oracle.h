@@ -44,6 +44,8 @@ class ChangeOracle {
   // The body of a response with status 200, and of one with 410, to a read after `since`.
   void read(TimePoint now, std::uint64_t since, std::string_view body);
   void refused(TimePoint now, std::uint64_t since, std::string_view body);
+  // The status of any read after `since`.
+  void judge_status(TimePoint now, std::uint64_t since, unsigned status);
   // The consumer has taken a copy of the database whose newest commit has this index and timestamp.
   void skip_to(std::uint64_t index, std::int64_t timestamp);
   // The commit_timestamp of the lines with this index, or 0 if none was read.

@@ -72,6 +72,7 @@ Result<hrana::Reply> RoutedCall::decode_version_1(const api::Response& response)
   if (response.status == 200 && response.body.starts_with('{')) {
     api::Response pipeline;
     pipeline.status = 200;
+    pipeline.headers = response.headers;
     pipeline.body = fmt::format(
         R"({{"baton":null,"base_url":null,"results":[{{"type":"ok","response":{{"type":"{}",{}}},)"
         R"({{"type":"ok","response":{{"type":"close"}}}}]}})",

@@ -200,7 +200,9 @@ class Feed : public std::enable_shared_from_this<Feed> {
   }
 
   void take(const sql::ChangePage& page) {
-    if (!page.state) return wait_for_log();
+    if (!page.state ||
+        (LOCKSTEP_BUG(feed_off_on_follower) && context_.node.core().role() != raft::Role::leader))
+      return wait_for_log();
     if (!page.is_retained && !request_.since && !has_begun_) {
       cursor_.since = page.state->floor;
       return read();

@@ -482,7 +482,8 @@ class PipelineRun : public std::enable_shared_from_this<PipelineRun> {
       return exchange_->responder.answer(
           repeated_response(*context_.sessions, *exchange_, pipeline_, baton_, **end));
     Response response = finished_response(std::move(response_));
-    if (reason_ != Reason::none) response.headers.emplace_back(kReasonHeader, name_of(reason_));
+    if (reason_ != Reason::none && !(reason_ == Reason::fault && LOCKSTEP_BUG(fault_has_no_reason)))
+      response.headers.emplace_back(kReasonHeader, name_of(reason_));
     exchange_->responder.answer(std::move(response));
   }
 

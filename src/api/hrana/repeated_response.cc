@@ -89,7 +89,8 @@ Response repeated_response(Sessions& sessions, const Exchange& exchange, const P
     next = sessions.issue({.state = stored.state.value()}, exchange.user);
   Response response =
       with_results(response_head(pipeline.endpoint, next), pipeline, options, stored);
-  response.headers.emplace_back("X-Lockstep-Replayed", "true");
+  if (next || !LOCKSTEP_BUG(bare_replay_unmarked))
+    response.headers.emplace_back("X-Lockstep-Replayed", "true");
   return response;
 }
 

@@ -44,6 +44,7 @@
 {"snapshot_joins_running_job", "/snapshot is answered by a snapshot that began before the request"},
 {"snapshot_needs_wal_frames", "/snapshot leaves out the last entries if they have changed no page"},
 {"health_needs_leader", "/health fails while the node knows no leader"},
+{"health_ignores_stop", "/health returns 200 while the node stops"},
 {"trailing_logs_used_early", "trailing_logs is applied to a snapshot that began before the request"},
 {"setting_stays_on", "POST /settings reports success, but leaves concurrent_transactions on"},
 {"backup_is_stale", "a backup that asks for the leader is served from a lagging follower"},

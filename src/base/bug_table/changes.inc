@@ -9,6 +9,7 @@
 {"renamed_rows_hidden", "a table filter hides rows that arrive by a rename"},
 {"feed_position_unchecked",
  "the change feed resumes at an index without checking that it names the same commit"},
+{"feed_off_on_follower", "the change feed of a follower reports that capture is off"},
 {"webhook_batch_not_split",
  "the webhook repeats a batch that is too large instead of splitting it"},
 {"webhook_skips_load", "the webhook is not told that the database was replaced"},

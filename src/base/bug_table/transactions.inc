@@ -1,5 +1,7 @@
 // The injected bugs in interactive transactions.
 // base/bugs.cc describes the columns.
+{"fault_has_no_reason", "a statement that a fault has aborted comes without X-Lockstep-Reason"},
+{"bare_replay_unmarked", "a stored response without a baton lacks X-Lockstep-Replayed"},
 {"keyed_write_ignores_pragmas",
  "a write with an idempotency key runs without the PRAGMAs that precede it in its request"},
 {"commit_after_step_down", "a COMMIT succeeds although its leader has lost leadership"},
