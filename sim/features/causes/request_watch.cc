@@ -15,6 +15,8 @@
 namespace lockstep::sim {
 namespace {
 
+constexpr auto kHranaPaths = std::to_array<std::string_view>(
+    {"/", "/v1/execute", "/v1/batch", "/v2/pipeline", "/v3/pipeline", "/v3/cursor"});
 constexpr std::string_view kBatonOpening = R"("baton":")";
 // This bounds the memory of a soak test. No client waits as long with a baton or a retry.
 constexpr Duration kPastKept = std::chrono::minutes(10);
@@ -76,7 +78,7 @@ RequestWatch::RequestWatch(World& world)
 
 ClientLink::Witness RequestWatch::arrive(std::size_t node, const api::Request& request) {
   const std::string_view path = path_of_target(request.target);
-  const bool is_hrana = path == "/v2/pipeline" || path == "/v3/pipeline" || path == "/v3/cursor";
+  const bool is_hrana = request.method == "POST" && std::ranges::count(kHranaPaths, path) > 0;
   if (!is_hrana && path != "/db/execute" && path != "/db/query" && path != "/db/request")
     return watch_operator(node, request);
   forget_old_uses();

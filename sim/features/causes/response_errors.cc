@@ -85,7 +85,7 @@ std::vector<ResponseError> errors_in(const api::Response& response) {
       errors.push_back({.kind = *kind, .message = message});
   };
   const std::string_view body = response.body;
-  if (!body.starts_with('{')) {
+  if (!body.starts_with('{') && !body.starts_with('[')) {
     if (response.status >= 400) add("", body.substr(0, body.find('\n')));
     return errors;
   }
