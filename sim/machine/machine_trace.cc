@@ -93,10 +93,12 @@ void Machine::watch_disk() {
     if (op == "sync failed" || op == "sync_dir failed" || op == "rename failed" ||
         op == "list failed") {
       trace_.count(Sign::failed_sync);
+      trace_.causes().note(CauseKind::damaged_disk, {options_.number});
       host_.sync_failed(*this);
     }
     if (op == "write failed") {
       trace_.count(Sign::failed_write);
+      trace_.causes().note(CauseKind::damaged_disk, {options_.number});
       host_.write_failed(*this);
     }
     const auto draw = [this](Duration low, Duration high) {
