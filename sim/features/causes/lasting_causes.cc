@@ -102,6 +102,11 @@ void LastingCauses::look() {
     ledger_.note(CauseKind::membership_change);
 }
 
+void LastingCauses::taken_for_leader(const NodeId& node) {
+  for (std::size_t i = 0; i < world_.size(); ++i)
+    if (world_.machine(i).name() == node.value) led_at_[i] = world_.now();
+}
+
 bool LastingCauses::has_led_since(std::size_t node, TimePoint time) const {
   const std::optional<TimePoint>& led_at = led_at_[node];
   return led_at && *led_at >= time;

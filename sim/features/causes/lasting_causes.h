@@ -21,6 +21,8 @@ class LastingCauses {
   explicit LastingCauses(World& world);
 
   void after_step(const Machine& machine);
+  // A node that another one takes for the leader is on the path of requests, as if it led.
+  void taken_for_leader(const NodeId& node);
   // Brings the ledger up to date.
   void look();
   [[nodiscard]] bool has_led_since(std::size_t node, TimePoint time) const;

@@ -61,6 +61,8 @@ void MessageWatch::sent(std::size_t from, const wire::Frame& frame) {
       harms_if_late(CauseKind::leadership_transfer);
   } else if (const auto* const forward = std::get_if<wire::Forward>(&body)) {
     follow(InFlight::Kind::request, forward->id);
+    if (forward->kind != wire::ForwardKind::to_owner)
+      world_.part<LastingCauses>().taken_for_leader(frame.to);
     if (const auto cause = cause_of_operator(forward->method, forward->target))
       harms_if_late(*cause);
   } else if (const auto* const reply = std::get_if<wire::ForwardReply>(&body)) {
