@@ -123,8 +123,13 @@ void LimitWatch::respond(RequestId id, const Received& received) {
   // If the response has no baton, the request's own may still be valid.
   const bool keeps_baton = request->baton && !received.is_success && received.baton.empty();
   if (keeps_baton) return hold(*request->baton, rest);
-  if (!received.is_refusal && (!received.is_success || rest.use.queued_requests > 0))
+  if (!received.is_refusal && (!received.is_success || rest.use.queued_requests > 0)) {
     hold(id, rest);
+  } else if (const LogIndex committed{world_.raft_oracle().committed().size()};
+             received.is_success && rest.use.bytes > 0 && !has_leader_applied(committed)) {
+    // A follower can answer a write from its own log, while the leader still counts it.
+    hold(id, {.use = {.bytes = rest.use.bytes}, .since = rest.since, .entry = committed});
+  }
   if (received.baton.empty()) return;
   rest.use = {.streams = 1,
               .transactions = received.baton.starts_with('t') ? 1 : 0,
@@ -170,6 +175,11 @@ void LimitWatch::release_if(const std::function<bool(const Holding&)>& condition
   });
 }
 
+bool LimitWatch::has_leader_applied(LogIndex index) const {
+  const std::optional<std::size_t> leader = world_.leader();
+  return leader && world_.machine(*leader).node().applied() >= index;
+}
+
 // During an outage, a node may not get to drop the work of a request that has failed.
 void LimitWatch::expire() {
   const TimePoint now = world_.now();
@@ -182,6 +192,7 @@ void LimitWatch::expire() {
     holding.is_in_progress = false;
     holding.since = now;
   }
+  release_if([this](const Holding& each) { return each.entry && has_leader_applied(*each.entry); });
   if (holdings_.empty() || lasting_.was_disturbed(std::nullopt, now - kFailedRequestLife)) return;
   const node::StreamOptions& limits = world_.swarm().node.streams;
   const Duration stream_life =

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "api/http/message.h"
+#include "base/ids.h"
 #include "base/time.h"
 #include "sim/features/causes/error_judge.h"
 
@@ -88,12 +89,14 @@ class LimitWatch {
     bool is_in_progress = false;
     bool awaits_queue = false;  // Its success shows that the earlier queued writes are done.
     std::optional<std::uint64_t> baton = {};  // The hash of the one that the request came with.
+    std::optional<LogIndex> entry = {};       // It ends when the leader has applied this index.
   };
   static constexpr std::size_t kLimits = static_cast<std::size_t>(Limit::count_);
 
   void hold(std::uint64_t id, Holding holding);
   std::optional<Holding> release(std::uint64_t id);
   void release_if(const std::function<bool(const Holding&)>& condition);
+  [[nodiscard]] bool has_leader_applied(LogIndex index) const;
   void expire();
   void compare();
   [[nodiscard]] bool was_reached(Limit limit, TimePoint time) const;
