@@ -5,7 +5,6 @@
 #include <cstddef>
 #include <string_view>
 
-#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 
 namespace lockstep::sim {
@@ -15,9 +14,6 @@ void watch_health_checks(World& world) {
       [&world](std::size_t number, std::string_view target, const api::Response& response) {
         const Machine& machine = world.machine(number);
         if (target != "/health" || !machine.stopping()) return;
-        // While its database is closed, a node responds with this text even during a stop.
-        if (response.body == "[+]node ok" && excluded("health checks of a closed node that stops"))
-          return;
         world.violations().judged("response breaks the HTTP API");
         if (response.status == 200)
           world.violations().report(

@@ -116,7 +116,7 @@ void NodeSupervisor::handle(Request&& request, Responder&& responder) {
         std::make_unique<NotOpenHandler>(process_.host.handler_options(), options_.raft_addr);
   const std::string awaited = repair_ ? repair_->waits_for() : "";
   not_open_->handle(std::move(request), std::move(responder),
-                    damage() + (awaited.empty() ? "" : "; waiting for " + awaited));
+                    damage() + (awaited.empty() ? "" : "; waiting for " + awaited), is_stopping());
 }
 
 std::string NodeSupervisor::member_at(const std::string& address) const {

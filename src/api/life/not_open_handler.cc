@@ -28,8 +28,10 @@ bool is_status_request(const Request& request) {
 }
 
 Response not_open_response(const Request& request, const std::string& raft_addr,
-                           const std::string& damage) {
-  if (is_liveness_probe(request)) return text_response(200, "[+]node ok");
+                           const std::string& damage, bool is_stopping) {
+  if (is_liveness_probe(request))
+    return is_stopping && request.target == "/health" ? text_response(503, "shutting down")
+                                                      : text_response(200, "[+]node ok");
   if (!is_status_request(request))
     return refusal_response("store not open" + (damage.empty() ? "" : ": " + damage));
   return {.status = 200,
@@ -44,16 +46,17 @@ NotOpenHandler::NotOpenHandler(const HandlerOptions& options, std::string raft_a
       common_(std::make_shared<const Headers>(common_headers(options))),
       raft_addr_(std::move(raft_addr)) {}
 
-void NotOpenHandler::handle(Request request, Responder responder, std::string damage) const {
+void NotOpenHandler::handle(Request request, Responder responder, std::string damage,
+                            bool is_stopping) const {
   const Rule rule = rule_of(request);
   auto login = login_of(request.headers);
   // A request that needs no permission must not reveal what is damaged.
   if (access_ != nullptr && rule.allows({})) damage.clear();
-  auto respond = [common = common_, raft_addr = raft_addr_, damage = std::move(damage),
+  auto respond = [common = common_, raft_addr = raft_addr_, damage = std::move(damage), is_stopping,
                   request = std::move(request),
                   responder = std::move(responder)](Access::Verdict verdict) mutable {
     Response response = verdict == Access::Verdict::allowed
-                            ? not_open_response(request, raft_addr, damage)
+                            ? not_open_response(request, raft_addr, damage, is_stopping)
                             : refusal(verdict, false);
     if (response.status == 401 && request.target.starts_with("/dump")) response = dump_refusal();
     if (is_hrana(request))

@@ -16,7 +16,7 @@ class NotOpenHandler {
   NotOpenHandler(const HandlerOptions& options, std::string raft_addr);
 
   // `damage` is what is being repaired, or empty. The response may outlive this object.
-  void handle(Request request, Responder responder, std::string damage) const;
+  void handle(Request request, Responder responder, std::string damage, bool is_stopping) const;
 
  private:
   Access* access_;

@@ -22,14 +22,15 @@ class NotOpenHandlerTest : public testing::Test {
     ASSERT_TRUE(opened) << opened.error().text;
     users_ = *std::move(opened);
   }
-  api::Response ask(const std::string& method, const std::string& target) {
+  api::Response ask(const std::string& method, const std::string& target,
+                    bool is_stopping = false) {
     api::HandlerOptions options;
     options.access = users_.get();
     std::optional<api::Response> answer;
     api::NotOpenHandler(options, "secret:4002")
         .handle({.method = method, .target = target, .headers = {}, .body = {}},
                 api::Responder([&answer](api::Response response) { answer = std::move(response); }),
-                "torn log");
+                "torn log", is_stopping);
     EXPECT_TRUE(answer) << target;
     return answer.value_or(api::Response{});
   }
@@ -61,6 +62,12 @@ TEST_F(NotOpenHandlerTest, strangers_learn_nothing) {
   EXPECT_EQ(ask("GET", "/readyz?noleader").status, 200u);
   EXPECT_EQ(ask("GET", "/health").status, 200u);
   EXPECT_TRUE(ask("GET", "/dump").body.starts_with("error: this is not a dump"));
+}
+
+TEST_F(NotOpenHandlerTest, health_fails_during_a_stop_but_the_liveness_probe_does_not) {
+  EXPECT_EQ(ask("GET", "/health", true).status, 503U);
+  EXPECT_EQ(ask("HEAD", "/health", true).status, 503U);
+  EXPECT_EQ(ask("GET", "/readyz?noleader", true).status, 200U);
 }
 
 TEST_F(NotOpenHandlerTest, who_may_is_told) {
