@@ -27,7 +27,7 @@ bool has_link_slower_than_steps(const Swarm& swarm) {
 
 void CallWatch::begin_call(const client::Stream& stream) {
   call_ = {.began = world_.now(), .earlier_success = last_success_};
-  repeats_.begin_call(stream);
+  repeats_.begin_call(stream, last_success_);
 }
 
 bool CallWatch::has_trouble_since(TimePoint time) const {

@@ -26,8 +26,10 @@ bool depends_only_on_data(std::string_view code) {
 
 }  // namespace
 
-void RepeatOracle::begin_call(const client::Stream& stream) {
-  call_ = {.began = world_.now(), .continues_transaction = stream.is_open_on_server()};
+void RepeatOracle::begin_call(const client::Stream& stream, TimePoint last_success) {
+  call_ = {.began = world_.now(),
+           .earlier_success = last_success,
+           .continues_transaction = stream.is_open_on_server()};
   call_.must_persist = !call_.continues_transaction && !stream.has_objects() &&
                        stream.state() != client::Stream::State::failed;
   transaction_.may_be_unrepeatable |= stream.has_objects();
@@ -96,8 +98,8 @@ void RepeatOracle::end_call(const client::Outcome& outcome, Duration timeout) {
   const bool owes_attempt =
       call_.must_persist && outcome.succeeded == 0 && !outcome.has_lost_objects;
   if (lasted >= timeout || !(owes_attempt || owes_repeat())) return;
-  // The last transaction began on the cluster that the client knew.
-  if (world_.trace().causes().has_lasted(CauseKind::forced_recovery, {}, transaction_.began) &&
+  // Until a request succeeds, the client may still hold the ID of the cluster that was replaced.
+  if (world_.trace().causes().has_lasted(CauseKind::forced_recovery, {}, call_.earlier_success) &&
       excluded("calls that end early after a forced recovery"))
     return;
   world_.violations().report(

@@ -17,7 +17,8 @@ class RepeatOracle {
  public:
   explicit RepeatOracle(World& world) : world_(world) {}
 
-  void begin_call(const client::Stream& stream);
+  // `last_success` is when the last request was sent that ran statements without an error.
+  void begin_call(const client::Stream& stream, TimePoint last_success);
   void note_request(const client::Request& request);
   void note_failure() { call_.owes_repeat = false; }
   void note_response(const client::Request& request, const SeenResponse& response);
@@ -45,6 +46,7 @@ class RepeatOracle {
   };
   struct Call {
     TimePoint began = {};
+    TimePoint earlier_success = {};
     bool continues_transaction = false;
     bool must_persist = false;  // Only its timeout lets it fail without effect.
     bool has_repeated = false;
