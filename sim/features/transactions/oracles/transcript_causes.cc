@@ -45,7 +45,7 @@ bool begins_later_transaction(const Call& call) {
 bool Transcript::is_expected_request_error(const std::string& code) const {
   const bool has_key = !call_.key.empty();
   // The ledger of causes judges these, the aborts and the full disks below.
-  if (is_transient_error(code)) return excluded("transient errors of Hrana requests");
+  if (is_transient_error(code)) return true;
   if (code == "INVALID_REQUEST") return call_.flaw == Flaw::invalid_body;
   if (code == "REQUEST_TOO_LARGE")
     return call_.flaw == Flaw::invalid_body || call_.excess != Excess::none;
@@ -216,7 +216,7 @@ void Transcript::check_timeout(const Statement& statement, const Outcome& error)
 void Transcript::check_resource_error(const Statement& statement, const Outcome& error) {
   violations_.judged(kErrorCauseRule);
   const std::string& code = error.code;
-  if (is_transient_error(code) && excluded("transient errors of Hrana statements")) return;
+  if (is_transient_error(code)) return;  // The ledger of causes judges it.
   if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short &&
       excluded("results beyond a lowered limit"))
     return;
