@@ -36,9 +36,9 @@ constexpr auto kErrorTable = std::to_array<ErrorRow>({
      kElections},
     {ErrorKind::unknown_outcome, "unknown outcome", Role::decides, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
-    {ErrorKind::lost_stream, "lost stream", Role::counts, kDelays | kStreamEnds,
+    {ErrorKind::lost_stream, "lost stream", Role::decides, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
-    {ErrorKind::aborted, "aborted transaction", Role::counts, kDelays | kStreamEnds,
+    {ErrorKind::aborted, "aborted transaction", Role::decides, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
     {ErrorKind::busy, "busy", Role::decides, kDelays | kStreamEnds, Reach::path_or_quorum,
      kElections},
@@ -96,10 +96,6 @@ std::span<const ErrorRow> error_table() {
 
 std::span<const std::string_view> error_names() {
   return kErrorNames;
-}
-
-bool ledger_decides(ErrorKind kind) {
-  return kErrorTable.at(static_cast<std::size_t>(kind)).role == Role::decides;
 }
 
 }  // namespace lockstep::sim

@@ -122,8 +122,8 @@ TEST_F(TranscriptRules, statement_of_a_lost_transaction_must_not_succeed) {
   EXPECT_EQ(violated(), "aborted transaction continued");
 }
 
-TEST_F(TranscriptRules, stream_is_not_lost_without_a_failure) {
-  begin_and_write();
+TEST_F(TranscriptRules, stream_is_not_lost_outside_a_transaction) {
+  run(Role::write);
   run(Role::write, loss("TRANSACTION_ABORTED"));
   EXPECT_EQ(violated(), "transaction error without a cause");
 }

@@ -59,11 +59,9 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
   if (code == "STREAM_EXPIRED")
     return (has_key && !is_autocommit()) || call_.flaw == Flaw::old_baton ||
            call_.flaw == Flaw::unknown_baton || (!call_.baton.empty() && !is_baton_portable());
-  // With a key, an abort of any statement fails the whole request. An abort needs no cause, because
-  // the workload itself cancels writes and disconnects at random.
+  // With a key, an abort of any statement fails the whole request.
   if (code == "TRANSACTION_ABORTED")
-    return (has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton) &&
-           excluded("aborts of Hrana requests");
+    return has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton;
   return has_key && can_fail_keyed_request(code);
 }
 
