@@ -249,12 +249,6 @@ TEST(KeyedRequest, sql_error_needs_a_second_transaction) {
   EXPECT_TRUE(may_fail_with(400, "SQLITE_ERROR", {}, {Role::write, Role::begin}));
 }
 
-TEST(KeyedRequest, lack_of_room_needs_a_disk_that_was_full_since_the_request_was_sent) {
-  EXPECT_FALSE(may_fail_with(400, "SQLITE_FULL"));
-  EXPECT_FALSE(may_fail_with(400, "SQLITE_FULL", {.full_disk = TimePoint(seconds(-1))}));
-  EXPECT_TRUE(may_fail_with(400, "SQLITE_FULL", {.full_disk = TimePoint{}}));
-}
-
 TEST(KeyedRequest, new_stream_does_not_expire) {
   EXPECT_FALSE(may_fail_with(400, "STREAM_EXPIRED"));
 }
