@@ -65,7 +65,7 @@ constexpr auto kErrorTable = std::to_array<ErrorRow>({
     {ErrorKind::disk_full, "disk full", Role::decides, kFullDisks, Reach::anywhere, kQuotaAge},
     {ErrorKind::slow_steps,
      "steps time out on a slow link",
-     Role::counts,
+     Role::decides,
      {CauseKind::slow_round_trip},
      Reach::anywhere,
      {}},
