@@ -73,7 +73,7 @@ constexpr auto kErrorTable = std::to_array<ErrorRow>({
      kQuotaAge},
     {ErrorKind::archive_rewrite,
      "archive rewritten early",
-     Role::counts,
+     Role::decides,
      {CauseKind::damaged_archive},
      Reach::anywhere,
      {}},
