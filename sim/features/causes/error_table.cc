@@ -29,8 +29,8 @@ constexpr Duration kQuotaAge = seconds(5);
 // A refusal is made on a worker, and then travels to the client's node.
 constexpr Duration kRefusalAge = milliseconds(100);
 
-// To let the ledger decide about a kind of error, change its `counts` to `decides`. First it must
-// have made no false objection to that kind in 50,000 seeds.
+// A new kind of error begins with `counts`. Change that to `decides` once the ledger has made no
+// false objection to it in 50,000 seeds.
 constexpr auto kErrorTable = std::to_array<ErrorRow>({
     {ErrorKind::unavailable, "unavailable", Role::decides, kDelays, Reach::path_or_quorum,
      kElections},
