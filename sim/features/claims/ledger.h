@@ -71,7 +71,7 @@ struct Transaction {
     savepoint,
     exclusive,
     one_request,   // BEGIN IMMEDIATE to COMMIT, with the option empty-commit.
-    single_write,  // One statement to /db/execute.
+    single_write,  // One statement, to /db/execute or in a pipeline with a key.
   };
   // Its size in relation to the limit on a transaction that can be repeated.
   enum class Size : std::uint8_t { small, at_limit, beyond_limit };

@@ -217,6 +217,11 @@ class SceneDraws {
     cue_in(rng_.chance(3, 4) ? notes(2) : draw_ledger_transaction(rng_));
     strike(StrikeKind::kill, StrikeTarget::own_node, up_to(seconds(4)));
     scene_.claim_delay = draw_between(rng_, election_, milliseconds(1'500));
+    if (rng_.chance(1, 2)) {
+      // Only a single write then makes the claim stale.
+      scene_.writes = {draw_between(rng_, election_, scene_.claim_delay)};
+      return;
+    }
     scene_.rivals = 1;
     scene_.rivals_await_cue = true;
     scene_.rival_pause_max = milliseconds(600);

@@ -22,6 +22,22 @@ constexpr Duration kEndingTime = milliseconds(60);
 constexpr int kPreludeWrites = 5;
 constexpr Duration kPreludeInterval = milliseconds(6);
 
+// The read after the write makes the node commit in a later step, which has no statement.
+api::Request keyed_pipeline_of(const Transaction& write) {
+  api::Request request = http_request(
+      "POST", "/v3/pipeline",
+      fmt::format(R"({{"requests":[{{"type":"execute","stmt":{{"sql":"{}"}}}},)"
+                  R"({{"type":"execute","stmt":{{"sql":"SELECT 1"}}}},{{"type":"close"}}]}})",
+                  write.text()));
+  request.headers.emplace_back("idempotency-key", fmt::format("write-{}", write.number));
+  return request;
+}
+
+bool is_successful_pipeline(const Exchange& exchange) {
+  return exchange.fate == Fate::answered && exchange.response.status == 200 &&
+         JsonCheck(exchange.response.body).at("/results/0/type") == "ok";
+}
+
 }  // namespace
 
 Stage::Stage(World& world) : world_(world), rng_(world.rng().derive("stage of claims")) {
@@ -122,7 +138,9 @@ void Stage::give_cue(Transaction& transaction) {
     later(strike.delay, [this, strike, node = transaction.node] { inject(strike, node); });
   for (const Duration delay : scene.writes)
     later(delay, [this] {
-      send_write(rng_.chance(3, 4) ? world_.leader().value_or(0) : rng_.below(world_.size()));
+      const std::size_t node =
+          rng_.chance(3, 4) ? world_.leader().value_or(0) : rng_.below(world_.size());
+      send_write(node, rng_.chance(1, 2) ? Route::execute : Route::keyed_pipeline);
     });
   if (scene.rivals_await_cue) later({}, [this] { start_rivals(); });
   lead.thread().sleep(scene.pause);
@@ -216,16 +234,21 @@ void Stage::cut_off(std::size_t node, Duration length) {
   later(length, [this] { world_.network().heal(true); });
 }
 
-void Stage::send_write(std::size_t node) {
+void Stage::send_write(std::size_t node, Route route) {
   Transaction& write = add({.form = Transaction::Form::single_write, .operations = {{}}}, 0);
   write.began = write.commit_called = instant_of(world_);
-  auto done = [this, &write](const Exchange& exchange) {
-    const Answer answer = read_answer(exchange);
-    if (answer.outcome != check::Outcome::ok) return;
+  const bool is_pipeline = route == Route::keyed_pipeline;
+  auto done = [this, &write, is_pipeline](const Exchange& exchange) {
+    if (is_pipeline ? !is_successful_pipeline(exchange)
+                    : read_answer(exchange).outcome != check::Outcome::ok)
+      return;
     write.ended = instant_of(world_);
     write.end = Transaction::End::committed;
   };
-  world_.clients().send(node, http_request("POST", "/db/execute", "[\"" + write.text() + "\"]"),
+  world_.clients().send(node,
+                        is_pipeline
+                            ? keyed_pipeline_of(write)
+                            : http_request("POST", "/db/execute", "[\"" + write.text() + "\"]"),
                         kStageRequestTimeout, done);
 }
 

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <vector>
 
@@ -21,6 +22,8 @@ class Stage {
   [[nodiscard]] const Ledger& ledger() const { return ledger_; }
 
  private:
+  enum class Route : std::uint8_t { execute, keyed_pipeline };
+
   [[nodiscard]] Round& round() { return rounds_.back(); }
   Transaction& add(Transaction transaction, std::size_t cell);
   // Runs the event after the delay, and keeps the round from ending before it.
@@ -38,7 +41,7 @@ class Stage {
   void start_rivals();
   void inject(const Strike& strike, std::size_t own_node);
   void cut_off(std::size_t node, Duration length);
-  void send_write(std::size_t node);
+  void send_write(std::size_t node, Route route = Route::execute);
   void cancel(Transaction& transaction);
 
   World& world_;
