@@ -187,10 +187,15 @@ void Transcript::check_timeout(const Statement& statement, const Outcome& error)
       limits.read_idle_timeout + (proposals_at_write_ ? limits.idle_timeout : Duration()))
     return;
   const bool was_idle = may_hold && longest_pause_ >= limits.idle_timeout;
+  // As in SQLite, a BEGIN IMMEDIATE inside a transaction takes the lock before it fails.
+  const auto locks = [](const Event& event) {
+    return event.shown != Event::Shown::description &&
+           event.statement.role == Role::begin_immediate;
+  };
   const bool has_only_lock =
-      !current().events.empty() && std::ranges::all_of(current().events, [](const Event& event) {
-        return event.shown == Event::Shown::description ||
-               (event.statement.role == Role::begin_immediate && event.outcome.is_ok());
+      std::ranges::any_of(current().events, locks) &&
+      std::ranges::all_of(current().events, [](const Event& event) {
+        return event.shown == Event::Shown::description || event.statement.begins();
       });
   if (was_idle && (!is_recordable() || has_only_lock)) return;
   if (was_idle || (has_writer_ && current().began.idle_timeouts != now_.idle_timeouts)) {
