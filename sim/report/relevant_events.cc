@@ -47,6 +47,7 @@ bool is_alert(const TraceEvent& event) {
 
 RelevantEvents::RelevantEvents(const Violation& violation)
     : focus_(focus_of(violation.text)),
+      is_objection_(violation.rule == "error without a cause"),
       is_sql_invariant_(violation.rule == "SQL invariant violated"),
       is_of_drill_cluster_(violation.text.contains(kOtherClusterLine)),
       violated_at_(violation.when) {
@@ -110,6 +111,11 @@ bool RelevantEvents::carries_operation(const std::string& sql, const std::string
 }
 
 bool RelevantEvents::is_direct(const TraceEvent& event) {
+  // The response that has the error follows its objection at once.
+  if (is_objection_)
+    return event.time == violated_at_ &&
+           (event.type == "objection" ||
+            (event.kind == EventKind::http && event.type.starts_with("response")));
   const auto index = event.number("index");
   const bool at_index = index && focus_.indexes.contains(*index);
   if (event.kind == EventKind::client) {

@@ -76,6 +76,7 @@ class RelevantEvents {
 
   Topic topic_;
   Focus focus_;
+  bool is_objection_;         // The ledger of causes has failed the run.
   bool is_sql_invariant_;     // The user's invariant, which any earlier request may have broken.
   bool is_of_drill_cluster_;  // Only its log lines are traced, and they name no node.
   // The entry that the cluster cannot apply, until a node has appended one at its index.

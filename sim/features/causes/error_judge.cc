@@ -9,6 +9,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/duration.h"
 #include "sim/features/causes/lasting_causes.h"
 #include "sim/world/world.h"
 
@@ -83,10 +84,13 @@ std::string ErrorJudge::objection(const ErrorRow& row, const SeenError& error, N
   std::ranges::copy_if(world_.trace().causes().entries(), std::back_inserter(considered),
                        [&row](const auto& entry) { return row.causes.has(entry.cause); });
   return fmt::format(
-      "'{}' has no cause {} since {} s: {:.200}. Too early or elsewhere: {}", row.name,
+      "'{}' has no cause {} since {} s, which is {} before its request or transaction began: "
+      "{:.200}. Too early or elsewhere: {}",
+      row.name,
       row.reach == ErrorRow::Reach::anywhere ? "on any node"
                                              : fmt::format("on {}", fmt::join(names, ",")),
-      seconds_text(std::max(TimePoint{}, error.since - row.aftermath)), error.text,
+      seconds_text(std::max(TimePoint{}, error.since - row.aftermath)),
+      to_string(std::min(row.aftermath, error.since - TimePoint{})), error.text,
       describe(std::move(considered)));
 }
 
@@ -117,7 +121,9 @@ std::string ErrorJudge::describe(std::vector<CauseLedger::Entry> entries) const 
 }
 
 bool is_about_causes(std::string_view invariant) {
-  return invariant.ends_with("without a cause") || invariant.ends_with("needlessly");
+  // The ledger's own objection already lists the causes that could have explained its error.
+  return invariant != "error without a cause" &&
+         (invariant.ends_with("without a cause") || invariant.ends_with("needlessly"));
 }
 
 }  // namespace lockstep::sim

@@ -56,7 +56,8 @@ class ErrorJudge {
   ErrorCounts& counts_;
 };
 
-// Whether a violation of this invariant says that something has happened without a cause.
+// Whether a violation of this invariant says that something has happened without a cause, so that
+// its report should list the latest causes.
 [[nodiscard]] bool is_about_causes(std::string_view invariant);
 
 }  // namespace lockstep::sim

@@ -82,8 +82,12 @@ Result<FailingPlan> Trials::record(const Job& original) {
     return !found;
   });
   if (found) return *found;
-  return fail(Errc::invalid,
-              fmt::format("the recorded faults and operations do not reproduce '{}'", rule));
+  return fail(
+      Errc::invalid,
+      fmt::format("the recorded faults and operations do not reproduce '{}', because a plan "
+                  "does not keep every detail of a seed's timing. Use --trace or --report on the "
+                  "seed itself, or try another seed that fails",
+                  rule));
 }
 
 Plan recording_of(const SeedReport& report) {
