@@ -32,6 +32,8 @@ constexpr auto kShortTimeouts = std::to_array<TunableCause>({
     {"was not applied before the timeout", "request_read_timeout"},
     {"out of contact with the leader", "stream_owner_silence_max", &Wait::of_transaction},
     {"lost contact with the leader", "stream_owner_silence_max", &Wait::of_transaction},
+    // A node cancels an attempt that it has given up, and the leader then aborts its transaction.
+    {"client has disconnected", "step_timeout"},
     {"client has disconnected", "forward_sender_timeout"},
     {"client disconnected", "forward_sender_timeout"},
 });
