@@ -18,6 +18,8 @@
 #include "sim/features/sql/random_sql.h"
 #include "sim/features/undo/memory_files.h"
 #include "sim/features/undo/table_undo.h"
+#include "sim/machine/cause_ledger.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/oracles/integrity.h"
 #include "sim/oracles/sqlite_file.h"
 #include "sim/world/world.h"
@@ -99,18 +101,19 @@ class UndoDrill : public Drill {
   explicit UndoDrill(World& world) : Drill(world, "undo drill"), sql_(rng_.derive("sql")) {}
 
   void run_round() {
-    if (!converge()) return;
+    if (has_ended_ || !converge()) return;
+    round_began_ = world_.now();
     Round round{.before = write(sql_.schema()),
                 .after = write_some(rng_.between(1, 4)),
                 .previewed = write_some(rng_.below(4)),
                 .present = write_some(rng_.below(3)),
                 .may_skip = rng_.chance(2, 3)};
-    if (round.before.rows == round.after.rows || world_.violations().any()) return;
+    if (has_ended_ || round.before.rows == round.after.rows || world_.violations().any()) return;
     const std::string script = preview(round);
     if (script.empty()) return;
-    const std::optional<api::Response> response =
-        world_.ask(rng_.below(world_.size()), http_request("POST", "/db/load", script));
+    const std::optional<api::Response> response = send(http_request("POST", "/db/load", script));
     const State result = write({});
+    if (has_ended_) return;
     if (response && response->status == 200 && !response->body.contains("\"error\""))
       return judge_result(round, result);
     expect(kWrongRows, round.present.rows != round.previewed.rows,
@@ -123,10 +126,14 @@ class UndoDrill : public Drill {
   void restore_table() {
     const TableUndo undo(rng_);
     ask(http_request("POST", "/db/load", undo.damaged()));
-    if (!converge()) return;
-    const Result<std::string> script = undo.plan(ask(http_request("GET", "/db/backup")));
+    if (has_ended_ || !converge()) return;
+    round_began_ = world_.now();
+    const std::string backup = ask(http_request("GET", "/db/backup"));
+    if (has_ended_) return;
+    const Result<std::string> script = undo.plan(backup);
     if (script) ask(http_request("POST", "/db/load", *script));
     SqliteFile result(ask(http_request("GET", "/db/backup")));
+    if (has_ended_) return;
     const std::string differs =
         script ? contents_difference(result.contents(Fidelity::dump), undo.repaired())
                : script.error().text;
@@ -134,8 +141,21 @@ class UndoDrill : public Drill {
   }
 
  private:
+  // If the leader keeps a short log, one reordered message can make a follower need a snapshot. The
+  // follower abandons its requests to install that, so the drill no longer knows the state.
+  std::optional<api::Response> send(const api::Request& request) {
+    if (has_ended_) return std::nullopt;
+    const std::size_t node = rng_.below(world_.size());
+    std::optional<api::Response> response = world_.ask(node, request);
+    has_ended_ = response && response->status == 503 &&
+                 world_.trace().causes().has_lasted(CauseKind::short_log, {node}, round_began_) &&
+                 excluded("undo drills whose node installs a snapshot");
+    return response;
+  }
+
   std::string ask(const api::Request& request) {
-    const std::optional<api::Response> response = world_.ask(rng_.below(world_.size()), request);
+    const std::optional<api::Response> response = send(request);
+    if (has_ended_) return "";
     const bool is_ok = expect("healthy request failed", response && response->status == 200,
                               request.target + " failed");
     return is_ok && response ? response->body : "";
@@ -230,6 +250,8 @@ class UndoDrill : public Drill {
   }
 
   RandomSql sql_;
+  TimePoint round_began_;
+  bool has_ended_ = false;
 };
 
 }  // namespace
