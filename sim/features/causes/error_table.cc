@@ -29,51 +29,51 @@ constexpr Duration kQuotaAge = seconds(5);
 // A refusal is made on a worker, and then travels to the client's node.
 constexpr Duration kRefusalAge = milliseconds(100);
 
-// To let the ledger decide about a kind of error, change its `counts` to `decides`. First it must
-// have made no false objection to that kind in 50,000 seeds.
+// A new kind of error begins with `counts`. Change that to `decides` once the ledger has made no
+// false objection to it in 50,000 seeds.
 constexpr auto kErrorTable = std::to_array<ErrorRow>({
-    {ErrorKind::unavailable, "unavailable", Role::counts, kDelays, Reach::path_or_quorum,
+    {ErrorKind::unavailable, "unavailable", Role::decides, kDelays, Reach::path_or_quorum,
      kElections},
-    {ErrorKind::unknown_outcome, "unknown outcome", Role::counts, kDelays | kStreamEnds,
+    {ErrorKind::unknown_outcome, "unknown outcome", Role::decides, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
-    {ErrorKind::lost_stream, "lost stream", Role::counts, kDelays | kStreamEnds,
+    {ErrorKind::lost_stream, "lost stream", Role::decides, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
-    {ErrorKind::aborted, "aborted transaction", Role::counts, kDelays | kStreamEnds,
+    {ErrorKind::aborted, "aborted transaction", Role::decides, kDelays | kStreamEnds,
      Reach::path_or_quorum, kElections},
-    {ErrorKind::busy, "busy", Role::counts, kDelays | kStreamEnds, Reach::path_or_quorum,
+    {ErrorKind::busy, "busy", Role::decides, kDelays | kStreamEnds, Reach::path_or_quorum,
      kElections},
     {ErrorKind::overload,
      "overload",
-     Role::counts,
+     Role::decides,
      {CauseKind::small_limit, CauseKind::full_password_queue},
      Reach::path,
      {}},
-    {ErrorKind::interrupted, "interrupted", Role::counts, kDelays | kInterruptions,
+    {ErrorKind::interrupted, "interrupted", Role::decides, kDelays | kInterruptions,
      Reach::path_or_quorum, kElections},
     {ErrorKind::no_memory,
      "no memory",
-     Role::counts,
+     Role::decides,
      {CauseKind::memory_pressure},
      Reach::path,
      kRefusalAge},
     {ErrorKind::late_memory_refusal,
      "late memory refusal",
-     Role::counts,
+     Role::decides,
      {CauseKind::memory_pressure},
      Reach::path,
      kRefusalAge},
-    {ErrorKind::disk_full, "disk full", Role::counts, kFullDisks, Reach::anywhere, kQuotaAge},
+    {ErrorKind::disk_full, "disk full", Role::decides, kFullDisks, Reach::anywhere, kQuotaAge},
     {ErrorKind::slow_steps,
      "steps time out on a slow link",
-     Role::counts,
+     Role::decides,
      {CauseKind::slow_round_trip},
      Reach::anywhere,
      {}},
-    {ErrorKind::small_quota, "small disk quota", Role::counts, kFullDisks, Reach::anywhere,
+    {ErrorKind::small_quota, "small disk quota", Role::decides, kFullDisks, Reach::anywhere,
      kQuotaAge},
     {ErrorKind::archive_rewrite,
      "archive rewritten early",
-     Role::counts,
+     Role::decides,
      {CauseKind::damaged_archive},
      Reach::anywhere,
      {}},
@@ -96,10 +96,6 @@ std::span<const ErrorRow> error_table() {
 
 std::span<const std::string_view> error_names() {
   return kErrorNames;
-}
-
-bool ledger_decides(ErrorKind kind) {
-  return kErrorTable.at(static_cast<std::size_t>(kind)).role == Role::decides;
 }
 
 }  // namespace lockstep::sim

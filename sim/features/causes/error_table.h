@@ -97,7 +97,5 @@ struct ErrorRow {
 
 // In the order of ErrorKind.
 [[nodiscard]] std::span<const ErrorRow> error_table();
-// For an oracle whose own guess about this error must give way to the ledger.
-[[nodiscard]] bool ledger_decides(ErrorKind kind);
 
 }  // namespace lockstep::sim

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "sim/clients/full_disks.h"
 #include "sim/features/causes/error_judge.h"
 #include "sim/machine/util/turn_watch.h"
 #include "sim/oracles/differential.h"
@@ -18,15 +17,15 @@ namespace {
 
 constexpr std::uint64_t kWebhookDelayMaxMs = 60;
 
-// The leader stamps its quota on each command. That counts only once a fault has filled a disk.
+// The leader stamps its quota on each command. A small one needs a disk that was full lately.
 bool lacks_disk_space(World& world, const ProposedWrite& write) {
   const auto has_small_quota = [](std::string_view command) {
     return !is_plenty(wire::decode_command(command).value().room);
   };
-  if (!std::ranges::any_of(write.commands, has_small_quota)) return false;
-  world.part<ErrorJudge>().judge(
-      {.kind = ErrorKind::small_quota, .text = "an entry has a small quota", .since = world.now()});
-  return last_effect_of_full_disk(world).has_value();
+  return std::ranges::any_of(write.commands, has_small_quota) &&
+         world.part<ErrorJudge>().judge({.kind = ErrorKind::small_quota,
+                                         .text = "an entry has a small quota",
+                                         .since = world.now()});
 }
 
 WebhookSetup draw_webhook_setup(Rng rng) {

@@ -10,7 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "sim/clients/full_disks.h"
 #include "sim/clients/requests.h"
 #include "sim/features/sql/vector_setting.h"
 #include "sim/features/sql/vector_sql.h"
@@ -175,9 +174,8 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   void judge(const std::string& sql, const Seen& seen) {
     if (seen.wrong_rows == kAbsent || seen.expected == kAbsent) return;
     if (is_load_error(seen.error) && excluded("reads that give way to other work")) return;
-    if (seen.error.starts_with("database or disk is full") &&
-        may_have_met_full_disk(world_, sent_) && excluded("writes that fail on a full disk"))
-      return;
+    // The ledger of causes judges this error.
+    if (seen.error.starts_with("database or disk is full:")) return;
     world_.violations().judged(kRule);
     const bool must_fail = seen.wrong_rows != "[]";
     if (must_fail ? names_wrong_row(seen) : seen.found == seen.expected) return;
@@ -192,7 +190,6 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   void send(std::string target, std::string body, Then then) {
     // After a lost reply, a follower would otherwise wait for the leader longer than the run lasts.
     target += target.contains('?') ? "&timeout=5s" : "?timeout=5s";
-    sent_ = world_.now();
     auto done = [self = shared_from_this(), then = std::move(then)](const Exchange& exchange) {
       if (exchange.fate == Fate::answered && exchange.response.status == 200)
         then(JsonCheck(exchange.response.body));
@@ -211,7 +208,6 @@ class VectorClient : public std::enable_shared_from_this<VectorClient> {
   VectorSetting setting_;
   std::vector<VectorTable> tables_;
   unsigned requests_ = 0;
-  TimePoint sent_{};        // Of the last request.
   std::size_t writes_ = 0;  // Those that have changed rows. The first ones fill each table.
   std::optional<Bisection> bisection_;
   const VectorTable* to_clean_ = nullptr;  // Its wrong row would fail most of the later searches.

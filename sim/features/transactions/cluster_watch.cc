@@ -7,7 +7,6 @@
 
 #include "node/common/settings.h"
 #include "node/stream/streams.h"
-#include "sim/clients/full_disks.h"
 #include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
@@ -64,7 +63,6 @@ Moment ClusterWatch::now() const {
   const auto& committed = world_.raft_oracle().committed();
   Moment moment = counts_;
   moment.time = world_.now();
-  moment.full_disk = last_effect_of_full_disk(world_);
   for (const CauseLedger::Entry& entry : world_.trace().causes().entries())
     if (entry.cause == CauseKind::memory_pressure)
       moment.memory_pressure =

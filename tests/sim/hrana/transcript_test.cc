@@ -122,8 +122,8 @@ TEST_F(TranscriptRules, statement_of_a_lost_transaction_must_not_succeed) {
   EXPECT_EQ(violated(), "aborted transaction continued");
 }
 
-TEST_F(TranscriptRules, stream_is_not_lost_without_a_failure) {
-  begin_and_write();
+TEST_F(TranscriptRules, stream_is_not_lost_outside_a_transaction) {
+  run(Role::write);
   run(Role::write, loss("TRANSACTION_ABORTED"));
   EXPECT_EQ(violated(), "transaction error without a cause");
 }
@@ -247,12 +247,6 @@ TEST(KeyedRequest, timeout_needs_a_limit_that_was_reached) {
 TEST(KeyedRequest, sql_error_needs_a_second_transaction) {
   EXPECT_FALSE(may_fail_with(400, "SQLITE_ERROR", {}, {Role::begin, Role::write, Role::commit}));
   EXPECT_TRUE(may_fail_with(400, "SQLITE_ERROR", {}, {Role::write, Role::begin}));
-}
-
-TEST(KeyedRequest, lack_of_room_needs_a_disk_that_was_full_since_the_request_was_sent) {
-  EXPECT_FALSE(may_fail_with(400, "SQLITE_FULL"));
-  EXPECT_FALSE(may_fail_with(400, "SQLITE_FULL", {.full_disk = TimePoint(seconds(-1))}));
-  EXPECT_TRUE(may_fail_with(400, "SQLITE_FULL", {.full_disk = TimePoint{}}));
 }
 
 TEST(KeyedRequest, new_stream_does_not_expire) {

@@ -27,8 +27,7 @@ struct Moment {
   Term newest_term = {};               // Of any node so far.
   std::vector<TimePoint> clocks = {};  // The monotonic clock of each machine.
   bool is_version_2 = true;            // Every running node knows that it is committed.
-  // The last moments so far at which these could affect a request.
-  std::optional<TimePoint> full_disk = {};
+  // The last moment so far at which it could affect a request.
   std::optional<TimePoint> memory_pressure = {};
   // These only grow. Two moments with the same count had no such event between them.
   std::uint64_t node_changes = 0;      // A node started or ended, or the members changed.

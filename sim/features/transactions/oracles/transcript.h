@@ -99,7 +99,6 @@ class Transcript {
 
   // transcript_causes.cc: what can justify an error or a suspension.
   [[nodiscard]] bool is_expected_request_error(const std::string& code) const;
-  [[nodiscard]] bool has_met_full_disk() const;
   [[nodiscard]] bool can_fail_keyed_request(const std::string& code) const;
   void check_cause(const Statement& statement, const Outcome& error);
   void check_failed_begin(const Reply& reply);

@@ -45,7 +45,7 @@ bool begins_later_transaction(const Call& call) {
 bool Transcript::is_expected_request_error(const std::string& code) const {
   const bool has_key = !call_.key.empty();
   // The ledger of causes judges these, the aborts and the full disks below.
-  if (is_transient_error(code)) return excluded("transient errors of Hrana requests");
+  if (is_transient_error(code)) return true;
   if (code == "INVALID_REQUEST") return call_.flaw == Flaw::invalid_body;
   if (code == "REQUEST_TOO_LARGE")
     return call_.flaw == Flaw::invalid_body || call_.excess != Excess::none;
@@ -59,27 +59,17 @@ bool Transcript::is_expected_request_error(const std::string& code) const {
   if (code == "STREAM_EXPIRED")
     return (has_key && !is_autocommit()) || call_.flaw == Flaw::old_baton ||
            call_.flaw == Flaw::unknown_baton || (!call_.baton.empty() && !is_baton_portable());
-  // With a key, an abort of any statement fails the whole request. An abort needs no cause, because
-  // the workload itself cancels writes and disconnects at random.
+  // With a key, an abort of any statement fails the whole request.
   if (code == "TRANSACTION_ABORTED")
-    return (has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton) &&
-           excluded("aborts of Hrana requests");
+    return has_key || !is_autocommit() || may_be_closed_ || call_.flaw == Flaw::old_baton;
   return has_key && can_fail_keyed_request(code);
-}
-
-// A transaction keeps the disk quota with which it took the writer. A rerun has the key of an
-// earlier stream, and may get the response that is stored for that.
-bool Transcript::has_met_full_disk() const {
-  const Moment& began = is_open() ? transactions_.back().began : sent_;
-  return now_.full_disk >= (call_.is_rerun ? TimePoint{} : began.time) &&
-         excluded("writes that fail on a full disk");
 }
 
 // The commits of a request with a key form one entry, and the request keeps the writer until that
 // entry is complete. An error in between therefore replaces all its results.
 bool Transcript::can_fail_keyed_request(const std::string& code) const {
   // The key itself needs room.
-  if (code == "SQLITE_FULL") return has_met_full_disk();
+  if (code == "SQLITE_FULL") return true;
   // The entry cannot hold a transaction that is still open.
   if (code == "SQLITE_ERROR") return begins_later_transaction(call_);
   const Moment& began = is_open() ? transactions_.back().began : sent_;
@@ -221,13 +211,13 @@ void Transcript::check_timeout(const Statement& statement, const Outcome& error)
 void Transcript::check_resource_error(const Statement& statement, const Outcome& error) {
   violations_.judged(kErrorCauseRule);
   const std::string& code = error.code;
-  if (is_transient_error(code) && excluded("transient errors of Hrana statements")) return;
+  // The ledger of causes judges these.
+  if (is_transient_error(code) || code == "SQLITE_FULL") return;
   if (code == "RESPONSE_TOO_LARGE" && options_.responses_are_short &&
       excluded("results beyond a lowered limit"))
     return;
-  if (code != "SQLITE_FULL" || !has_met_full_disk())
-    report(kErrorCauseRule, fmt::format("{} failed with {}, but no such fault has occurred",
-                                        statement.text(), error.text()));
+  report(kErrorCauseRule, fmt::format("{} failed with {}, but no such fault has occurred",
+                                      statement.text(), error.text()));
 }
 
 // If another stream has committed between two requests of a transaction that had changed rows, and

@@ -8,9 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/features/causes/error_table.h"
 #include "sim/features/transactions/oracles/transcript.h"
-#include "sim/machine/util/excluded.h"
 
 namespace lockstep::sim::hrana {
 namespace {
@@ -95,15 +93,12 @@ bool Transcript::on_lost_stream(const Reply& reply) {
     return !only_ends;
   }
   violations_.judged("transaction error without a cause");
-  // A baton that was issued outside a transaction has no owner to lose, whatever has happened.
-  const bool has_owner = !call_.baton.empty() && !(is_baton_portable() && is_autocommit());
-  const bool may_have_cause = ledger_decides(ErrorKind::lost_stream) ? has_owner : may_be_lost();
-  if (!may_have_cause || !excluded("lost Hrana streams"))
+  // A baton that was issued outside a transaction has no owner to lose, whatever has happened. For
+  // any other, the ledger of causes judges the loss.
+  if (call_.baton.empty() || (is_baton_portable() && is_autocommit()))
     report("transaction error without a cause",
-           fmt::format("a request failed with {}, but {}", error->text(),
-                       is_baton_portable() && is_autocommit()
-                           ? "its baton was issued outside a transaction"
-                           : "no node has failed, and its baton was never used"));
+           fmt::format("a request failed with {}, but its baton was issued outside a transaction",
+                       error->text()));
   check_refusals(reply);
   check_doubt_is_kept(*error);
   is_loss_unknown_ = error->code == "OUTCOME_UNKNOWN";
