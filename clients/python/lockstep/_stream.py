@@ -217,8 +217,10 @@ class Stream:
         else:
             self._began_with_savepoint = first is Kind.SAVEPOINT and not self._unsent_begin
             commits = not self._unsent_begin and (first is Kind.READ or first is Kind.WRITE)
+        # A statement that creates a TEMP object ends the record only once it has run.
         if self._record and (ends_snapshot or self._record.is_stale or (
-                commits and self._record.has_only_locked) or not is_recordable(head)):
+                commits and self._record.has_only_locked) or not (
+                is_recordable(head) or head.creates_objects)):
             self._record = None
         call = Call(self.cluster, self.new_backoff(), None, self._cluster_id, self.reads_in_session)
         is_too_large = self._is_open and self._is_too_large

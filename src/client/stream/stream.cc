@@ -176,9 +176,11 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
     batch.commits = transaction_.is_idle() && (first == Kind::read || first == Kind::write);
   }
   const Record* const record = transaction_.record();
-  if (record != nullptr &&
-      (ends_snapshot || record->is_stale(cluster_.platform().now()) ||
-       !batch.rest.front().is_recordable || (batch.commits && record->has_only_locked())))
+  // A statement that creates a TEMP object ends the record only once it has run.
+  const bool may_follow_repeat =
+      batch.rest.front().is_recordable || batch.rest.front().creates_objects;
+  if (record != nullptr && (ends_snapshot || record->is_stale(cluster_.platform().now()) ||
+                            !may_follow_repeat || (batch.commits && record->has_only_locked())))
     transaction_.drop_record();
 
   Call call(cluster_, options, server_.cluster_id);
