@@ -24,6 +24,11 @@ bool depends_only_on_data(std::string_view code) {
   return std::ranges::count(kCodes, code) > 0;
 }
 
+bool may_create_temp_object(std::string_view body) {
+  return body.contains("CREATE TEMP") || body.contains("CREATE temporary") ||
+         body.contains(" temp.");
+}
+
 }  // namespace
 
 void RepeatOracle::begin_call(const client::Stream& stream, TimePoint last_success) {
@@ -58,12 +63,14 @@ void RepeatOracle::note_request(const client::Request& request) {
   if (opening.starts_with(R"({"sql":"BEGIN EXCLUSIVE)")) forbid("it is exclusive");
   const std::string_view body = request.body;
   transaction_.has_statement |= (opening.empty() ? body : opening).contains(kStatementMember);
-  transaction_.may_be_unrepeatable |=
-      body.contains("CREATE TEMP") || body.contains("CREATE temporary") || body.contains(" temp.");
 }
 
 void RepeatOracle::note_response(const client::Request& request, const SeenResponse& response) {
   if (is_claim(request) && response.has_ticket) transaction_.is_claimed = true;
+  const bool has_expired = response.code == "STREAM_EXPIRED";
+  const bool is_lost = has_expired || response.has_lost_stream || response.code == "BATON_REUSED";
+  // A TEMP object that was created on a lost stream is gone with it, and so prevents no repeat.
+  transaction_.may_be_unrepeatable |= !is_lost && may_create_temp_object(request.body);
   if (response.code.empty() || is_rollback(request)) return;
   const bool commits = has_key(request);
   // An operator or a limit has ended the statement, or its key has expired.
@@ -75,10 +82,9 @@ void RepeatOracle::note_response(const client::Request& request, const SeenRespo
   }
   // The other errors are those of a repeat, or of the request that uses a key up.
   if (call_.has_repeated || !opening_of(request).empty()) return;
-  const bool has_expired = response.code == "STREAM_EXPIRED";
   if (commits && !has_expired) return;
   if (response.reason == "fault")
-    call_.owes_repeat = has_expired || response.has_lost_stream || response.code == "BATON_REUSED";
+    call_.owes_repeat = is_lost;
   else if (!response.reason.empty() && response.reason != "key-expired")
     forbid("it was told that an operator or a limit has ended it");
 }
