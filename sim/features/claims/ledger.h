@@ -100,6 +100,7 @@ struct Transaction {
   std::size_t number = 0;
   std::size_t cell = 0;
   bool is_promised = false;  // See Scene::is_promised.
+  bool is_one_step = false;  // The leader runs it and commits it at once.
 
   End end = End::unknown;
   std::string error = {};

@@ -141,7 +141,7 @@ class LedgerOracle {
   // A node hands its transaction to the next leader with the times of the old one's clock. A claim
   // gets no time that is ahead of the new leader's.
   [[nodiscard]] static bool has_leaders_time(const Transaction& transaction, Term term) {
-    return transaction.form == Transaction::Form::single_write || transaction.first_term == term ||
+    return transaction.is_one_step || transaction.first_term == term ||
            (transaction.is_promised && transaction.has_outlived_node);
   }
 

@@ -237,7 +237,9 @@ void Stage::cut_off(std::size_t node, Duration length) {
 void Stage::send_write(std::size_t node, Route route) {
   Transaction& write = add({.form = Transaction::Form::single_write, .operations = {{}}}, 0);
   write.began = write.commit_called = instant_of(world_);
+  if (!world_.deposed_leader()) write.first_term = leading_term(world_);
   const bool is_pipeline = route == Route::keyed_pipeline;
+  write.is_one_step = !is_pipeline;
   auto done = [this, &write, is_pipeline](const Exchange& exchange) {
     if (is_pipeline ? !is_successful_pipeline(exchange)
                     : read_answer(exchange).outcome != check::Outcome::ok)
