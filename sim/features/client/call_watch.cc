@@ -83,6 +83,7 @@ void CallWatch::note_response(const client::Request& request, const client::Answ
     last_trouble_ = world_.now();
     causes_.note_error(kBareReplayText, waited, repeats_.work_began());
   }
+  call_.has_schema_version = response.has_schema_version;
   call_.has_expired_key |= response.reason == "key-expired";
   if (call_.first_trouble) note_calm(is_keyed);
 }

@@ -37,6 +37,8 @@ class CallWatch {
   [[nodiscard]] bool explains_lost_state(std::string_view text, TimePoint seen) const;
   // The call has got a stored response without a baton.
   [[nodiscard]] bool has_bare_replay() const { return call_.has_bare_replay; }
+  // The call's last response has named the version of the schema.
+  [[nodiscard]] bool has_schema_version() const { return call_.has_schema_version; }
   // Returns why the call must not now end with the `message` of an unknown outcome, or "". The
   // client had to keep trying for `timeout`.
   [[nodiscard]] std::string objection_to_unknown(std::string_view message, Duration timeout) const;
@@ -59,6 +61,7 @@ class CallWatch {
     bool has_expired_key = false;
     bool has_full_disk = false;  // The last response to a key was SQLITE_FULL.
     bool has_bare_replay = false;
+    bool has_schema_version = false;
   };
 
   [[nodiscard]] bool may_have_forgotten_key(std::string_view message) const;

@@ -49,6 +49,7 @@ SeenResponse::SeenResponse(const client::Answer& answer)
       is_bare_replay(header_in(answer.headers, "x-lockstep-replayed") == "true" &&
                      answer.body.starts_with(R"({"baton":null)")),
       has_ticket(answer.body.contains(R"("ticket":")")),
-      leaves_transaction_open(answer.body.contains(R"("is_autocommit":false)")) {}
+      leaves_transaction_open(answer.body.contains(R"("is_autocommit":false)")),
+      has_schema_version(answer.body.contains(R"("schema_version":")")) {}
 
 }  // namespace lockstep::sim::real_client

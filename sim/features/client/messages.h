@@ -33,6 +33,7 @@ struct SeenResponse {
   bool is_bare_replay;  // It is a stored response without a baton.
   bool has_ticket;
   bool leaves_transaction_open;
+  bool has_schema_version;
 };
 
 }  // namespace lockstep::sim::real_client

@@ -107,6 +107,11 @@ void PreparingConnection::prepare_twice() {
       has_had_temp_table_ || process_.has_small_cache || process_.rules.is_inspected(text) ||
       !period || history_.quiet_period() != period || watch_.has_trouble_since(began))
     return;
+  // A node that loses the leader's response to a write answers with the stored one.
+  if (text.kind == Text::Kind::change && !watch_.has_schema_version() &&
+      watch_.causes().explains(ErrorKind::unknown_outcome, "no schema version", began) &&
+      excluded("descriptions after a stored response"))
+    return;
   const bool has_sent = ask(text, client::Statement::preparing(text.sql)).has_sent;
   expect("description not remembered", text, true,
          has_sent ? "it sent a request, although the text had just run" : "");
