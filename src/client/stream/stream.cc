@@ -190,6 +190,7 @@ Outcome Stream::run_batch(Batch& batch, const CallOptions& options) {
   temp_objects_.set_commit_in_doubt(call.is_unknown || reply.code == Code::already_committed);
   if (reply.is_ok()) return {};
   if (ends_snapshot && reply.is_transient()) {
+    temp_objects_.commit();
     rollback();
     batch.rest = {};
     if (batch.receiver) batch.receiver({});
