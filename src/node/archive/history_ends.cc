@@ -41,7 +41,7 @@ Result<std::optional<HistoryEnd>> find_end(ArchivePlace& place, const HistoryQue
   // A base may begin beyond the log that has been uploaded.
   if (log && !base) copy.reset();
   std::optional<HistoryEnd> end;
-  for (int damaged = 0; damaged <= kDamagedTailsMax() && (log || copy); ++damaged) {
+  for (int damaged = 0; damaged <= kDamagedTailsMax() && (log || copy);) {
     std::optional<ObjectName> tail = copy;
     keep_further(tail, log);
     end = HistoryEnd{.tail = *tail, .base = base};
@@ -49,6 +49,9 @@ Result<std::optional<HistoryEnd>> find_end(ArchivePlace& place, const HistoryQue
     TRY_ASSIGN(end->state, place.read_state(*tail));
     if (end->state) break;
     LOCKSTEP_DEFENCE(archive_damaged_tail_skipped);
+    // A listing can still show a log object that retention has deleted, because the base covers it.
+    const bool is_covered = tail->kind == ObjectKind::log && copy && tail->last <= copy->first;
+    if (!is_covered) ++damaged;
     if (tail->kind != ObjectKind::log) {
       copy.reset();
       continue;
