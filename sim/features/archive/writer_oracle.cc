@@ -235,7 +235,9 @@ void ArchiveWriterOracle::check_base_is_due(TimePoint now, const Cluster& cluste
   const Duration age = milliseconds(start.time.unix_ms - last.name.time.unix_ms);
   if (age < Duration::zero() || age + milliseconds(1) >= policy_.base_interval) return;
   if (last.wall_jumps != writer.wall_jumps && excluded("archive times after a clock jump")) return;
-  if (is_excused_by_damage(start.history, last.name.first,
+  // Once damage is repaired, the base may still have one of the causes below.
+  if (world_.trace().causes().has_lasted(CauseKind::damaged_archive, {}, now) &&
+      is_excused_by_damage(start.history, last.name.first,
                            "a leader starts a base before it is due"))
     return;
   // The request for the previous base may be a late one of an earlier term. A leader that finds
