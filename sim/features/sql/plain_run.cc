@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/features/sql/client_sql.h"
+#include "sim/features/sql/db_response.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/differential.h"
 #include "sim/oracles/plain_sqlite.h"
@@ -124,6 +125,28 @@ std::string compare_counters(const hrana::PlainSession& session, const Unit& uni
                          fmt::to_string(fmt::join(counters, ", ")));
 }
 
+bool changes_rows(std::string_view sql) {
+  return sql.contains("INSERT") || sql.contains("REPLACE") || sql.contains("UPDATE") ||
+         sql.contains("DELETE");
+}
+
+// FTS5 writes its index at a commit or a savepoint, which leaves the count of its own last
+// statement in changes(). With check_vectors, that may have happened at the write already.
+void forget_counts_of_full_text(const DbRequest& request, RequestRun& run) {
+  bool has_full_text_write = false;
+  auto result = run.result.statements.begin();
+  for (const hrana::Statement& text : request.texts) {
+    if (text.sql.empty() || result == run.result.statements.end()) continue;
+    auto* const counters = std::get_if<sql::Counters>(&result++->outcome);
+    if (changes_rows(text.sql))
+      has_full_text_write |= text.sql.contains("gen_text");
+    else if (has_full_text_write && counters != nullptr &&
+             excluded("the count of changes that FTS5 leaves"))
+      counters->rows_affected = kUnknownCounter;
+  }
+  if (has_full_text_write) run.counters.rows_affected = kUnknownCounter;
+}
+
 }  // namespace
 
 StreamRun run_steps(const std::string& file, hrana::PlainSession& staging, const Unit& unit,
@@ -174,7 +197,9 @@ RequestRun run_write(const std::string& file, const DbRequest& request, bool for
   plain.set_counters(counters);
   sql::CommandResult result =
       plain.run(command, write.reserved.empty() ? KeyChoice() : keys_above(write.reserved));
-  return {.result = std::move(result), .counters = plain.counters(), .file = plain.file()};
+  RequestRun run{.result = std::move(result), .counters = plain.counters(), .file = plain.file()};
+  if (stamped.check_vectors) forget_counts_of_full_text(request, run);
+  return run;
 }
 
 sql::CommandResult run_read(const std::string& file, const DbRequest& request, bool foreign_keys) {
