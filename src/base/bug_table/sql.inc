@@ -74,5 +74,8 @@
 {"refused_vector_kept", "a statement that is refused for a wrong vector keeps its rows"},
 {"vector_check_drops_kept_rows",
  "with check_vectors, the rows that a trigger's OR FAIL statement has kept are rolled back"},
+{"vector_check_keeps_failed_delete",
+ "with check_vectors, a DELETE that has failed on a foreign key can commit",
+ "tests/sql/vectors/write_check_test.cc"},
 {"old_schema_kept", "a reader prepares and describes statements with the schema that it last saw"},
 {"stream_settings_leak", "the PRAGMAs of a stream stay set for the next user of the connection"},

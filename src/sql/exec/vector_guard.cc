@@ -92,14 +92,17 @@ Result<VectorGuard::Ending> VectorGuard::end(Ending ending, bool has_savepoint) 
 }
 
 // Does what SQLite does at the end of a statement in autocommit mode, where only FAIL keeps rows
-// after an error. Within a transaction, some other errors leave a part of the statement behind,
-// such as a wrong type in a STRICT table. For any other constraint, SQLite has undone what it must.
+// after an error. Within a transaction, a wrong type in a STRICT table and a foreign key can leave
+// the statement's changes behind, and FAIL applies to neither. For any other constraint, SQLite has
+// undone what it must.
 // The counts of changes omit the rows that a trigger's failed statement has kept.
 Result<VectorGuard::Ending> VectorGuard::end_own_transaction(Ending ending) {
   if (!connection_.in_transaction()) return ending;
   sqlite3* const db = connection_.handle();
   const bool may_keep_rows = (ending.code & 0xff) == SQLITE_CONSTRAINT &&
                              ending.code != SQLITE_CONSTRAINT_DATATYPE &&
+                             (ending.code != SQLITE_CONSTRAINT_FOREIGNKEY ||
+                              LOCKSTEP_BUG(vector_check_keeps_failed_delete)) &&
                              !(LOCKSTEP_BUG(vector_check_drops_kept_rows) &&
                                sqlite3_total_changes64(db) == changes_before_);
   if (ending.error.empty() || may_keep_rows) {

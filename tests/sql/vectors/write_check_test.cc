@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bugs.h"
 #include "tests/sql/support/support.h"
 
 namespace lockstep::sql {
@@ -196,6 +197,28 @@ TEST_F(VectorCheck, other_errors_have_the_same_effect_as_without_the_setting) {
     EXPECT_EQ(on.batch({checked(texts, options)}).at(0), off.run(texts, options)) << sql;
     EXPECT_EQ(on.content(), off.content()) << sql;
   }
+}
+
+// The text '9.0' refers to the row 9, but the cascade does not find it. SQLite expects no error
+// from such a statement, and so cannot undo it within a transaction.
+std::string rows_after_failed_delete() {
+  Rig rig;
+  rig.run({"CREATE TABLE docs(id INTEGER PRIMARY KEY, v F32_BLOB(2))",
+           "CREATE INDEX near ON docs(libsql_vector_idx(v))",
+           "CREATE TABLE parent(id INTEGER PRIMARY KEY) WITHOUT ROWID",
+           "CREATE TABLE child(id TEXT REFERENCES parent ON DELETE CASCADE)",
+           "CREATE TRIGGER t AFTER UPDATE ON child BEGIN DELETE FROM docs; END",
+           "INSERT INTO parent VALUES(5), (9)", "INSERT INTO child VALUES('5'), ('9.0')"});
+  EXPECT_TRUE(rig.batch({checked({"DELETE FROM parent"})}).at(0).contains("FOREIGN KEY"));
+  return rig.query({"SELECT id FROM parent ORDER BY id"});
+}
+
+TEST(VectorCheckAlone, a_delete_that_fails_on_a_foreign_key_has_no_effect) {
+  const std::string all = "id [integer] 5 / 9";
+  EXPECT_EQ(rows_after_failed_delete(), all);
+  switch_bug_on(bug_named("vector_check_keeps_failed_delete"));
+  EXPECT_NE(rows_after_failed_delete(), all);
+  switch_bug_on(Bug::none);
 }
 
 }  // namespace THIS_FILE
