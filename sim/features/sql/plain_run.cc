@@ -131,7 +131,8 @@ bool changes_rows(std::string_view sql) {
 }
 
 // FTS5 writes its index at a commit or a savepoint, which leaves the count of its own last
-// statement in changes(). With check_vectors, that may have happened at the write already.
+// statement in changes(). A node sets savepoints of its own with check_vectors, and PlainSqlite
+// does so before it reloads the schema.
 void forget_counts_of_full_text(const DbRequest& request, RequestRun& run) {
   bool has_full_text_write = false;
   auto result = run.result.statements.begin();
@@ -198,7 +199,7 @@ RequestRun run_write(const std::string& file, const DbRequest& request, bool for
   sql::CommandResult result =
       plain.run(command, write.reserved.empty() ? KeyChoice() : keys_above(write.reserved));
   RequestRun run{.result = std::move(result), .counters = plain.counters(), .file = plain.file()};
-  if (stamped.check_vectors) forget_counts_of_full_text(request, run);
+  forget_counts_of_full_text(request, run);
   return run;
 }
 
