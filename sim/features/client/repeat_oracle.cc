@@ -71,6 +71,12 @@ void RepeatOracle::note_response(const client::Request& request, const SeenRespo
   const bool is_lost = has_expired || response.has_lost_stream || response.code == "BATON_REUSED";
   // A TEMP object that was created on a lost stream is gone with it, and so prevents no repeat.
   transaction_.may_be_unrepeatable |= !is_lost && may_create_temp_object(request.body);
+  // The client's own query for a lost TEMP table can open the transaction before the statement.
+  if (response.code.empty() && response.leaves_transaction_open &&
+      request.body.contains("FROM main.sqlite_master")) {
+    call_.continues_transaction = true;
+    call_.must_persist = false;
+  }
   if (response.code.empty() || is_rollback(request)) return;
   const bool commits = has_key(request);
   // An operator or a limit has ended the statement, or its key has expired.
