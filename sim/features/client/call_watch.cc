@@ -141,7 +141,7 @@ std::string CallWatch::objection_to_unknown(std::string_view message, Duration t
     return fmt::format("it gave up {} after its first failure; expected {}", to_string(lasted),
                        to_string(timeout));
   // Over such a link, each attempt of a follower times out before the leader's reply can arrive.
-  if (has_link_slower_than_steps(world_.swarm()) &&
+  if (call_.worked_since && has_link_slower_than_steps(world_.swarm()) &&
       message.contains("timed out waiting for the leader's response") &&
       is_explained(ErrorKind::slow_steps) &&
       excluded("steps whose timeout is shorter than a round trip"))
