@@ -16,6 +16,7 @@
 #include "sim/clients/requests.h"
 #include "sim/features/storage/small_disk_oracle.h"
 #include "sim/machine/util/draws.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 #include "sql/util/file_layout.h"
 
@@ -188,12 +189,19 @@ class SmallDiskDrill : public Drill {
       const bool is_current = machine.running() && machine.node().applied() >= needed;
       return is_current || (is_corrupt(number) && machine.running());
     };
-    const bool healed = world_.run_until(
-        [&] {
-          inject_faults();
-          return std::ranges::all_of(victims_, has_caught_up);
-        },
-        kSmallDiskBound);
+    const auto is_healed = [&] {
+      inject_faults();
+      return std::ranges::all_of(victims_, has_caught_up);
+    };
+    bool healed = world_.run_until(is_healed, kSmallDiskBound);
+    // A node that restarts during its transfer forgets which index the members have confirmed. If
+    // it then takes the other victim's snapshot, both need the dead source's confirmation again.
+    if (!healed && oracle_->has_stale_source && crashes_struck_ > 0 &&
+        !world_.machine(oracle_->source.value()).running() &&
+        excluded("stale snapshots after a restart during a transfer")) {
+      world_.start_machine(oracle_->source.value());
+      healed = world_.run_until(is_healed, kSmallDiskBound);
+    }
     if (!expect("no progress", healed,
                 "a node does not catch up although its database fits on its disk: " +
                     world_.progress_text()))

@@ -48,6 +48,9 @@ void SmallDiskOracle::sent(Machine& machine, const wire::Frame& frame) {
   }
   if (has_database_file(machine.disk())) return;
   if (has_given_up_.insert(number).second) check_copies(machine);
+  for (const auto& [other, missed] : stale)
+    if (ask->bytes > 0 && world_.machine(other).name() == frame.to.value)
+      has_stale_source |= manifest_index_on(world_.machine(other).disk()) < missed;
   if (ask->bytes == 0 || !is_overwriting_.insert(number).second) return;
   check_rename_is_durable(machine);
   for (std::size_t i = 0; i < world_.size() && !source; ++i)

@@ -34,6 +34,7 @@ class SmallDiskOracle {
   std::set<std::size_t> has_asked;
   std::uint64_t chunk_requests = 0;
   std::optional<std::size_t> source;  // Of the first chunk for a node without a database.
+  bool has_stale_source = false;  // Such a node has asked a node that is still stale for chunks.
 
  private:
   void check_copies(Machine& machine);
