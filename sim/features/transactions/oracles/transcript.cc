@@ -121,7 +121,7 @@ void Transcript::send(Call call, Moment now) {
   }
   call_ = std::move(call);
   sent_ = std::move(now);
-  is_call_undecided_ = false;
+  is_call_undecided_ = may_have_stored_key_ = false;
   send_again();
 }
 
@@ -158,8 +158,8 @@ void Transcript::receive(const Reply& reply, Moment now) {
                               : call_.flaw == Flaw::taken_key     ? "the key of another request"
                                                                   : "a baton that is not valid"));
   // A node that gets no response from the stream's owner looks the key up itself.
-  const bool may_be_stored =
-      !call_.key.empty() && (is_call_undecided_ || call_.is_rerun || may_be_lost());
+  const bool may_be_stored = !call_.key.empty() && (is_call_undecided_ || may_have_stored_key_ ||
+                                                    call_.is_rerun || may_be_lost());
   if (reply.baton.empty() ? !call_.closes() && !may_be_stored : call_.closes())
     return report(kProtocolRule,
                   "the baton must be null exactly after close, got '" + reply.baton + "'");
@@ -190,6 +190,9 @@ void Transcript::on_request_error(const Reply& reply) {
   if (error.code == "TRANSACTION_ABORTED" && !call_.key.empty() && !is_autocommit() &&
       can_only_roll_back(statements_from(call_, 0).statements))
     return no_response();
+  may_have_stored_key_ |=
+      error.code == "UNAVAILABLE" && error.message.contains("has no effect") &&
+      std::ranges::count(call_.statements(), Role::write, &Statement::role) == 0;
   // This error is final for all attempts.
   if (error.code == "STREAM_EXPIRED") is_call_undecided_ = false;
   if (!is_call_undecided_) undecided_.pop_back();

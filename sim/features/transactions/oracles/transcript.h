@@ -131,11 +131,12 @@ class Transcript {
   Moment now_;
   Moment last_answered_;  // When the previous request with results was sent.
   bool is_call_undecided_ = false;
-  bool has_call_run_ = false;        // A statement.
-  bool has_call_committed_ = false;  // A write.
-  std::size_t next_step_ = 0;        // Counted over all statements of call_.
-  std::size_t baton_uses_ = 0;       // How often the newest baton was sent.
-  bool has_baton_sent_end_ = false;  // An earlier request with it ended with COMMIT or ROLLBACK.
+  bool may_have_stored_key_ = false;  // An attempt that changes no data has lost its response.
+  bool has_call_run_ = false;         // A statement.
+  bool has_call_committed_ = false;   // A write.
+  std::size_t next_step_ = 0;         // Counted over all statements of call_.
+  std::size_t baton_uses_ = 0;        // How often the newest baton was sent.
+  bool has_baton_sent_end_ = false;   // An earlier request with it ended with COMMIT or ROLLBACK.
 
   State state_ = State::autocommit;
   bool is_usable_ = true;
