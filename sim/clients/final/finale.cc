@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <tuple>
@@ -11,6 +12,8 @@
 #include "sim/clients/answer.h"
 #include "sim/clients/client.h"
 #include "sim/clients/full_disks.h"
+#include "sim/machine/cause_ledger.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/feature.h"
 
 namespace lockstep::sim {
@@ -21,6 +24,7 @@ constexpr Duration kWriteBound = seconds(20);
 constexpr Duration kAnswerBound = seconds(20);
 // The real client sets no `timeout`, so a node waits 30 s for a forwarded request that was lost.
 constexpr Duration kDefaultTimeoutAnswerBound = seconds(45);
+constexpr Duration kLossyUploadBound = seconds(300);
 constexpr Duration kAttempt = seconds(3);
 constexpr int kDumpTries = 20;
 constexpr std::uint64_t kFinalClient = 900;  // process numbers of the last operations
@@ -186,6 +190,17 @@ std::optional<Tables> compare_tables(World& world) {
   return std::nullopt;
 }
 
+// A leader that remembers few request IDs takes an overtaken request for a duplicate, also after
+// the faults have ended. An upload has many requests under way, and each such loss costs a timeout.
+bool still_discards_requests(World& world) {
+  const auto is_recent = [&world](const CauseLedger::Entry& entry) {
+    return entry.cause == CauseKind::late_message && entry.until + kAnswerBound >= world.now();
+  };
+  return world.swarm().tunables.contains("seen_request_ids") &&
+         std::ranges::any_of(world.trace().causes().entries(), is_recent) &&
+         excluded("uploads whose chunks are taken for duplicates");
+}
+
 }  // namespace
 
 void check_all_answered(World& world) {
@@ -199,6 +214,10 @@ void check_all_answered(World& world) {
   std::optional<std::string> late = overdue_after(kAnswerBound);
   if (late && late->starts_with("/v3/pipeline on "))
     late = overdue_after(kDefaultTimeoutAnswerBound);
+  for (const TimePoint end = world.now() + kLossyUploadBound;
+       late && late->starts_with("/db/load") && world.now() < end && still_discards_requests(world);
+       late = world.clients().overdue(kAnswerBound))
+    world.run_for(seconds(1));
   if (late) world.violations().report(world.now(), "request never answered", *late);
 }
 
