@@ -7,6 +7,8 @@
 
 #include "node/common/settings.h"
 #include "node/stream/streams.h"
+#include "sim/features/causes/error_table.h"
+#include "sim/features/causes/setting_causes.h"
 #include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
@@ -19,6 +21,8 @@ ClusterWatch::ClusterWatch(World& world, Duration idle_limit)
       idle_since_(world.size()),
       followed_(world.size()),
       leaders_(world.size()) {
+  if (const auto expiry = varied_value(world.swarm(), "stream_owner_expiry"))
+    counts_.owner_expiry = Duration(*expiry);
   world.on_step.listen([this](const Machine& machine) { after_step(machine); });
 }
 
@@ -63,10 +67,12 @@ Moment ClusterWatch::now() const {
   const auto& committed = world_.raft_oracle().committed();
   Moment moment = counts_;
   moment.time = world_.now();
-  for (const CauseLedger::Entry& entry : world_.trace().causes().entries())
+  for (const CauseLedger::Entry& entry : world_.trace().causes().entries()) {
+    const std::optional until(std::min(entry.until, moment.time));
     if (entry.cause == CauseKind::memory_pressure)
-      moment.memory_pressure =
-          std::max(moment.memory_pressure, std::optional(std::min(entry.until, moment.time)));
+      moment.memory_pressure = std::max(moment.memory_pressure, until);
+    if (kOutages.has(entry.cause)) moment.outage = std::max(moment.outage, until);
+  }
   moment.committed = moment.position = LogIndex{committed.size()};
   moment.proposals = world_.write_oracle().stream_proposals().size();
   if (!committed.empty()) moment.oldest_term = committed.back().term;

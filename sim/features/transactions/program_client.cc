@@ -169,7 +169,7 @@ void ProgramClient::check_conflict() {
   World& world = shared_.world;
   if (!program_->is_independent || run().seen.empty()) return;
   const Transaction& transaction = stream_->transactions().back();
-  if (transaction.may_be_locking() || may_change_leader(transaction.began, transaction.ended))
+  if (transaction.may_be_locking() || may_be_forgotten(transaction.began, transaction.ended))
     return;
   world.violations().judged(kNeedless);
   if (transaction.conflict.empty()) return;

@@ -18,8 +18,6 @@ namespace {
 
 // It differs from the time 0 of a first run in each field from the day to the millisecond.
 constexpr WallTime kTimeOfRepeat{90'061'001};
-// No seed lets a leader forget the transactions of a silent node sooner (stream_owner_expiry).
-constexpr Duration kOwnerExpiryMin = milliseconds(800);
 
 // What one event does on a state, including what the client did not ask for.
 struct Effect {
@@ -164,8 +162,7 @@ LockingRun run_locking_at(States& states, const PlainSession& stream,
 bool may_get_new_time(const Transaction& transaction) {
   const Moment& began = transaction.began;
   const Moment& ended = transaction.ended;
-  return began.appends != ended.appends || may_change_leader(began, ended) ||
-         elapsed(began, ended) >= kOwnerExpiryMin;
+  return began.appends != ended.appends || may_be_forgotten(began, ended);
 }
 
 Conflict find_locking_conflict(States& states, const PlainSession& stream,
@@ -193,8 +190,8 @@ Conflict find_concurrent_conflict(States& states, const PlainSession& stream,
   LowestKeys lowest;
   const auto first = repeat_at(states, stream, transaction, matching, lowest);
   if (!first) return Conflict::unknown;
-  // A transaction that has missed a takeover gets new keys, which skip those that others reserve.
-  if (!lowest.empty() && may_change_leader(transaction.began, transaction.ended))
+  // A transaction that the leader does not know gets new keys, which skip those of others.
+  if (!lowest.empty() && may_be_forgotten(transaction.began, transaction.ended))
     return Conflict::unknown;
   if (first->scans_overtaken_table && !has_lost_reserved_key(*first)) return Conflict::real;
   for (std::size_t state = matching + 1; state <= newest; ++state) {

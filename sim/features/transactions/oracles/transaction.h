@@ -29,6 +29,9 @@ struct Moment {
   bool is_version_2 = true;            // Every running node knows that it is committed.
   // The last moment so far at which it could affect a request.
   std::optional<TimePoint> memory_pressure = {};
+  std::optional<TimePoint> outage = {};  // The same for any of kOutages.
+  // After this silence of a node, the leader forgets its transactions. A seed can shorten it.
+  Duration owner_expiry = seconds(60);
   // These only grow. Two moments with the same count had no such event between them.
   std::uint64_t node_changes = 0;      // A node started or ended, or the members changed.
   std::uint64_t lost_leaders = 0;      // A node stopped following the leader that it knew.
@@ -50,6 +53,12 @@ struct Moment {
   for (std::size_t i = 0; i < from.clocks.size(); ++i)
     longest = std::max(longest, to.clocks[i] - from.clocks[i]);
   return longest;
+}
+
+// Whether the leader may have lost a transaction, and with it the rowids that it had reserved.
+[[nodiscard]] inline bool may_be_forgotten(const Moment& from, const Moment& to) {
+  return may_change_leader(from, to) ||
+         (to.outage >= from.time && elapsed(from, to) >= to.owner_expiry);
 }
 
 // A statement that SQLite has executed, with or without an SQL error.
