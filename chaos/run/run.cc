@@ -65,6 +65,11 @@ bool wants_messages(const SwarmOptions& options, std::uint64_t seed) {
   });
 }
 
+// Such nodes keep their logs, and may keep damage, from earlier runs.
+bool reuses_nodes(const SwarmOptions& options) {
+  return options.backend == Backend::agents || options.backend == Backend::docker;
+}
+
 Result<std::unique_ptr<Cluster>> raise(const SwarmOptions& options, std::uint64_t seed,
                                        const std::string& folder) {
   ClusterOptions cluster{.nodes = options.plan ? cluster_size(options) : ClusterOptions().nodes,
@@ -105,6 +110,23 @@ void forget_order_after_reopening(Cluster& cluster, check::History& history) {
   }
 }
 
+// A repair from other nodes hides a missing sync from the clients, so it needs a fault that
+// explains it. Kills and power losses do not.
+Verdict find_needless_repair(Cluster& cluster, const Journal& journal) {
+  for (const char* const fault : {"corrupt", "corrupt_file", "restore_disk", "lose_disk",
+                                  "fail_writes", "read_only_disk", "swap_binary"})
+    if (journal.counts().contains(fault)) return {};
+  for (std::size_t i = 0; i < cluster.places().size(); ++i) {
+    const auto repairs = cluster.ask(i, std::string("said ") + kLogCorruption);
+    if (repairs && *repairs != "0")
+      return {Cause::write_lost_or_doubled,
+              fmt::format("repair without a fault\n{} has logged \"{}\", but no fault of this run "
+                          "damages synced data; see that node's log",
+                          cluster.places()[i].name, kLogCorruption)};
+  }
+  return {};
+}
+
 void keep_data(Cluster& cluster, const std::string& folder) {
   for (std::size_t i = 0; i < cluster.places().size(); ++i)
     (void)cluster.ask(i, "keep " + folder + "/" + cluster.places()[i].name + ".data");
@@ -121,8 +143,7 @@ class Run {
                   {.seed = seed,
                    .rate = options.rate,
                    .timeout = options.null_run ? kNullTimeout : Workload::Options().timeout,
-                   .used_before =
-                       options.backend == Backend::agents || options.backend == Backend::docker,
+                   .used_before = reuses_nodes(options),
                    .disks_fill = true,
                    .idle_limit = idle_limit_for(options, seed),
                    .disconnects = !options.null_run,
@@ -158,6 +179,8 @@ class Run {
     add_unless_excused(verdict, compare_replicas(cluster_.places()));
     const std::vector<sim::TraceEvent> role_changes = roles.stop();
     judge_record(summary);
+    if (!options_.plan && !reuses_nodes(options_))
+      add(verdict, find_needless_repair(cluster_, journal_));
     summary.faults = journal_.counts();
     if (has_faults() && verdict.cause == Cause::none && journal_.sum().effective == 0)
       verdict = {Cause::inconclusive,
