@@ -110,19 +110,21 @@ void forget_order_after_reopening(Cluster& cluster, check::History& history) {
   }
 }
 
-// A repair from other nodes hides a missing sync from the clients, so it needs a fault that
-// explains it. Kills and power losses do not.
+// A node that has lost data gets it from the others, which hides a missing sync from the clients.
+// So such a loss needs a fault that explains it. Kills and power losses do not.
 Verdict find_needless_repair(Cluster& cluster, const Journal& journal) {
   for (const char* const fault : {"corrupt", "corrupt_file", "restore_disk", "lose_disk",
-                                  "fail_writes", "read_only_disk", "swap_binary"})
+                                  "fail_syncs", "fail_writes", "read_only_disk", "swap_binary"})
     if (journal.counts().contains(fault)) return {};
   for (std::size_t i = 0; i < cluster.places().size(); ++i) {
-    const auto repairs = cluster.ask(i, std::string("said ") + kLogCorruption);
-    if (repairs && *repairs != "0")
+    for (const std::string text : {kLogCorruption, kLogRegression}) {
+      const auto count = cluster.ask(i, "said " + text);
+      if (!count || *count == "0") continue;
       return {Cause::write_lost_or_doubled,
               fmt::format("repair without a fault\n{} has logged \"{}\", but no fault of this run "
                           "damages synced data; see that node's log",
-                          cluster.places()[i].name, kLogCorruption)};
+                          cluster.places()[i].name, text.substr(text.rfind('|') + 1))};
+    }
   }
   return {};
 }
@@ -179,8 +181,7 @@ class Run {
     add_unless_excused(verdict, compare_replicas(cluster_.places()));
     const std::vector<sim::TraceEvent> role_changes = roles.stop();
     judge_record(summary);
-    if (!options_.plan && !reuses_nodes(options_))
-      add(verdict, find_needless_repair(cluster_, journal_));
+    if (!reuses_nodes(options_)) add(verdict, find_needless_repair(cluster_, journal_));
     summary.faults = journal_.counts();
     if (has_faults() && verdict.cause == Cause::none && journal_.sum().effective == 0)
       verdict = {Cause::inconclusive,
