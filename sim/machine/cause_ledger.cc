@@ -7,7 +7,7 @@ namespace {
 
 constexpr auto kCauseNames = std::to_array<std::string_view>({"lost message",
                                                               "late message",
-                                                              "slow round trip",
+                                                              "slow step",
                                                               "node down",
                                                               "pause",
                                                               "stalled worker",

@@ -21,7 +21,7 @@ enum class CauseKind : std::uint8_t {
   // These are done to a link.
   lost_message,
   late_message,
-  slow_round_trip,  // A message took at least half of the timeout of a transaction's step.
+  slow_step,  // A message, or a job of a node's writer, took half of a step's timeout or more.
   // These are done to a node.
   node_down,  // From a kill or a signal to stop, until a node runs again.
   pause,

@@ -154,6 +154,8 @@ void SimLanes::note_wait(const Lane& lane, Duration rest) {
   const CauseKind cause =
       lane.kind == env::LaneKind::execute ? CauseKind::slow_statement : CauseKind::slow_job;
   trace_.causes().note_delay(cause, {options_.node}, lane.disk_wait, rest);
+  if (lane.kind == env::LaneKind::execute)
+    trace_.causes().note_delay(CauseKind::slow_step, {options_.node}, lane.disk_wait, rest);
 }
 
 void SimLanes::finish(Lane& lane) {

@@ -123,7 +123,7 @@ void SimNetwork::launch(std::size_t from, std::size_t to,
   way.last_delivery = std::max(way.last_delivery, when);
   way.bytes += frame->size();
   const Duration delay = when - queue_.now();
-  for (const CauseKind cause : {CauseKind::late_message, CauseKind::slow_round_trip})
+  for (const CauseKind cause : {CauseKind::late_message, CauseKind::slow_step})
     trace_.causes().note_delay(cause, {from, to}, delay, delay);
   queue_.at(when, [this, from, to, number = frames_sent_, frame = std::move(frame)] {
     Link& arrived = link(from, to);

@@ -112,7 +112,7 @@ void set_delay_thresholds(const Swarm& swarm, CauseLedger& ledger) {
     ledger.set_threshold(cause, delay_threshold(swarm));
   // If a round trip outlasts the timeout, one of its two messages takes at least half of it.
   if (const auto timeout = varied_value(swarm, "step_timeout"))
-    ledger.set_threshold(CauseKind::slow_round_trip, Duration(*timeout) / 2);
+    ledger.set_threshold(CauseKind::slow_step, Duration(*timeout) / 2);
 }
 
 std::optional<std::int64_t> varied_value(const Swarm& swarm, std::string_view tunable) {

@@ -17,10 +17,11 @@ namespace {
 constexpr Duration kCalmSpan = seconds(8);
 constexpr std::uint64_t kCalmResponses = 8;
 
-bool has_link_slower_than_steps(const Swarm& swarm) {
+bool has_steps_slower_than_timeout(const Swarm& swarm) {
   const auto timeout = swarm.tunables.find("step_timeout");
-  return timeout != swarm.tunables.end() &&
-         Duration(timeout->second) < swarm.network.round_trip_max;
+  const Duration longest =
+      swarm.network.round_trip_max + swarm.lanes.statement_pause_max + swarm.lanes.pause_max;
+  return timeout != swarm.tunables.end() && Duration(timeout->second) < longest;
 }
 
 }  // namespace
@@ -140,11 +141,11 @@ std::string CallWatch::objection_to_unknown(std::string_view message, Duration t
   if (const Duration lasted = world_.now() - *call_.first_trouble; lasted < timeout)
     return fmt::format("it gave up {} after its first failure; expected {}", to_string(lasted),
                        to_string(timeout));
-  // Over such a link, each attempt of a follower times out before the leader's reply can arrive.
-  if (call_.worked_since && has_link_slower_than_steps(world_.swarm()) &&
+  // Each attempt of a follower can then time out before the leader's reply arrives.
+  if (call_.worked_since && has_steps_slower_than_timeout(world_.swarm()) &&
       message.contains("timed out waiting for the leader's response") &&
       is_explained(ErrorKind::slow_steps) &&
-      excluded("steps whose timeout is shorter than a round trip"))
+      excluded("steps whose timeout is shorter than their delays"))
     return "";
   if (call_.worked_since)
     return fmt::format("from {} s on, it reached a cluster that committed other writes for {}",
