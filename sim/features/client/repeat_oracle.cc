@@ -37,7 +37,8 @@ void RepeatOracle::begin_call(const client::Stream& stream, TimePoint last_succe
            .continues_transaction = stream.is_open_on_server()};
   call_.must_persist = !call_.continues_transaction && !stream.has_objects() &&
                        stream.state() != client::Stream::State::failed;
-  transaction_.may_be_unrepeatable |= stream.has_objects();
+  call_.had_objects = stream.has_objects();
+  transaction_.may_be_unrepeatable |= call_.had_objects;
 }
 
 void RepeatOracle::note_request(const client::Request& request) {
@@ -76,6 +77,7 @@ void RepeatOracle::note_response(const client::Request& request, const SeenRespo
       request.body.contains("FROM main.sqlite_master")) {
     call_.continues_transaction = true;
     call_.must_persist = false;
+    transaction_.may_be_unrepeatable |= call_.had_objects;
   }
   if (response.code.empty() || is_rollback(request)) return;
   const bool commits = has_key(request);

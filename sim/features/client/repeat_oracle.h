@@ -49,6 +49,7 @@ class RepeatOracle {
     TimePoint earlier_success = {};
     bool continues_transaction = false;
     bool must_persist = false;  // Only its timeout lets it fail without effect.
+    bool had_objects = false;   // The stream had TEMP objects when the call began.
     bool has_repeated = false;
     bool has_failed_commit = false;
     bool owes_repeat = false;  // A response has reported the loss of the stream.
