@@ -108,6 +108,10 @@ bool skips_all_its_writes(const Call& call, const Reply& reply) {
   return has_skipped;
 }
 
+bool has_no_write(const Call& call) {
+  return std::ranges::count(call.statements(), Role::write, &Statement::role) == 0;
+}
+
 }  // namespace
 
 void Transcript::report(PlacedRule rule, const std::string& text) {
@@ -157,6 +161,8 @@ void Transcript::receive(const Reply& reply, Moment now) {
                               : call_.flaw == Flaw::other_cluster ? "the ID of another cluster"
                               : call_.flaw == Flaw::taken_key     ? "the key of another request"
                                                                   : "a baton that is not valid"));
+  // A node that loses its leader runs a request without writes again, and may then find its key.
+  may_have_stored_key_ |= has_no_write(call_) && sent_.lost_leaders != now_.lost_leaders;
   // A node that gets no response from the stream's owner looks the key up itself.
   const bool may_be_stored = !call_.key.empty() && (is_call_undecided_ || may_have_stored_key_ ||
                                                     call_.is_rerun || may_be_lost());
@@ -191,8 +197,7 @@ void Transcript::on_request_error(const Reply& reply) {
       can_only_roll_back(statements_from(call_, 0).statements))
     return no_response();
   may_have_stored_key_ |=
-      error.code == "UNAVAILABLE" && error.message.contains("has no effect") &&
-      std::ranges::count(call_.statements(), Role::write, &Statement::role) == 0;
+      error.code == "UNAVAILABLE" && error.message.contains("has no effect") && has_no_write(call_);
   // This error is final for all attempts.
   if (error.code == "STREAM_EXPIRED") is_call_undecided_ = false;
   if (!is_call_undecided_) undecided_.pop_back();
