@@ -126,6 +126,8 @@ std::string compare_counters(const hrana::PlainSession& session, const Unit& uni
 }
 
 bool changes_rows(std::string_view sql) {
+  // Triggers and foreign keys have these words in their definitions.
+  if (sql.contains("CREATE ") || sql.contains("ALTER ")) return false;
   return sql.contains("INSERT") || sql.contains("REPLACE") || sql.contains("UPDATE") ||
          sql.contains("DELETE");
 }
