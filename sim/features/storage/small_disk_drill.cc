@@ -195,11 +195,13 @@ class SmallDiskDrill : public Drill {
     };
     bool healed = world_.run_until(is_healed, kSmallDiskBound);
     // A node that restarts during its transfer forgets which index the members have confirmed. If
-    // it then takes the other victim's snapshot, both need the dead source's confirmation again.
-    if (!healed && oracle_->has_stale_source && crashes_struck_ > 0 &&
-        !world_.machine(oracle_->source.value()).running() &&
+    // it then takes the other victim's snapshot, both need the failed source's confirmation again.
+    if (!healed && oracle_->has_stale_source && crashes_struck_ > 0 && has_source_failed() &&
         excluded("stale snapshots after a restart during a transfer")) {
-      world_.start_machine(oracle_->source.value());
+      if (damaged_source_)
+        disk_of(*damaged_source_).set_capacity(SimDisk::kUnbounded);
+      else
+        world_.start_machine(oracle_->source.value());
       healed = world_.run_until(is_healed, kSmallDiskBound);
     }
     if (!expect("no progress", healed,
@@ -325,6 +327,9 @@ class SmallDiskDrill : public Drill {
     disk_of(number).flip_bit("db.sqlite", offset, 0);
   }
 
+  [[nodiscard]] bool has_source_failed() const {
+    return damaged_source_ || !world_.machine(oracle_->source.value()).running();
+  }
   [[nodiscard]] bool needs_larger_disk() const {
     return round_.obstacle == Obstacle::too_small || round_.obstacle == Obstacle::forced_recovery;
   }
