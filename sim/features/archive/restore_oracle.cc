@@ -37,11 +37,19 @@ std::uint64_t hash_of_restored(const std::string& file, node::ArchivedState stat
 void RestoreOracle::after_step(const Machine& machine, const std::vector<const Machine*>& all) {
   const node::Node& node = machine.node();
   const raft::Core& core = node.core();
-  const Observed now{.applied = node.applied(), .wall = machine.clock().wall()};
+  const SimClock& clock = machine.clock();
+  const Observed now{
+      .applied = node.applied(),
+      .wall = clock.wall(),
+      .offset_ms = clock.wall().unix_ms - (clock.now().time_since_epoch() / milliseconds(1))};
   const Observed before = std::exchange(machines_[machine.number()], now);
   if (now.wall < before.wall)
     for (auto& [cluster, commits] : commits_)
       for (auto& [index, commit] : commits) commit.lowest = std::min(commit.lowest, now.wall);
+  if (before.offset_ms && now.offset_ms > before.offset_ms)
+    for (auto& [cluster, commits] : commits_)
+      for (auto& [index, commit] : commits)
+        if (index > before.applied) commit.highest = std::max(commit.highest, now.wall);
   if (now.applied <= before.applied || !core.term_at(now.applied)) return;
   Commit first{.lowest = now.wall, .highest = now.wall};
   for (const Machine* each : all) {

@@ -42,7 +42,8 @@ class RestoreOracle {
  private:
   struct Commit {
     // The range of the machines' clocks when the entry was first applied. A clock that is later set
-    // back extends it, since a node may stamp the entry again after a restart.
+    // back extends it, since a node may stamp the entry again after a restart. So does a clock that
+    // is set forward before its node has applied the entry.
     WallTime lowest;
     WallTime highest;
     std::optional<WallTime> on_leader = {};
@@ -51,6 +52,7 @@ class RestoreOracle {
   struct Observed {
     LogIndex applied;
     WallTime wall;
+    std::optional<std::int64_t> offset_ms;  // Of the wall time from the monotonic time.
   };
   // What the intact objects of a history hold.
   struct Content {
