@@ -211,7 +211,7 @@ class UnitOracle {
 
   // A node that repeats a transaction on a newer state compares only the results of its statements.
   // A description, or the counts of changes after a step, may therefore be those of an earlier
-  // state that the transaction can have seen. `newest` is the last of these states.
+  // state that the transaction can have seen. `newest` is the last of these that was committed.
   StreamRun run_on_writer(const std::string& file, std::size_t newest, const Unit& unit,
                           std::size_t count, std::span<const StreamStatement> observed) {
     StreamRun run = run_steps(file, states_.staging, unit, count, observed);
@@ -220,16 +220,35 @@ class UnitOracle {
     // The earlier steps have passed, but each may have run on yet another state.
     const Unit probe = with_results_only(unit, at);
     const std::size_t probed = at + 1 - (unit.steps.size() - probe.steps.size());
-    for (std::size_t state = state_at(unit.oldest); state <= newest; ++state) {
-      if (!run_steps(states_.files[state], states_.staging, probe, probed, observed)
-               .difference.empty() ||
-          !excluded("descriptions and counts of changes before a repeat"))
-        continue;
-      const Unit rest = with_results_only(unit, at + 1);
-      return run_on_writer(file, newest, rest, count - (unit.steps.size() - rest.steps.size()),
-                           observed);
+    const auto matches = [&](std::size_t state) {
+      return run_steps(states_.files[state], states_.staging, probe, probed, observed)
+          .difference.empty();
+    };
+    bool is_earlier = false;
+    for (std::size_t state = state_at(unit.oldest); state <= newest && !is_earlier; ++state)
+      is_earlier = matches(state) && excluded("descriptions and counts of changes before a repeat");
+    if (!is_earlier && !may_see_lost_write(unit, unit.steps[at])) return run;
+    const Unit rest = with_results_only(unit, at + 1);
+    return run_on_writer(file, newest, rest, count - (unit.steps.size() - rest.steps.size()),
+                         observed);
+  }
+
+  // Whether a leader that ran during the unit had proposed another unit that began before the
+  // step's response, in an entry that was never committed.
+  [[nodiscard]] bool may_see_lost_write(const Unit& unit, const UnitStep& step) const {
+    const auto& committed = world_.raft_oracle().committed();
+    const auto is_earlier = [&](std::size_t number) {
+      return number != unit.number && units_.at(number).began <= step.newest;
+    };
+    for (const auto& [position, writes] : world_.write_oracle().all_writes()) {
+      const auto [index, term] = position;
+      if (index.value > committed.size() || committed[index.value - 1].term == term) continue;
+      if (!world_.write_oracle().leader_clocks().has_led_since(term, unit.sent)) continue;
+      for (const ExecutedWrite& write : writes)
+        if (std::ranges::any_of(units_in(write), is_earlier))
+          return excluded("descriptions and counts of changes after a lost write");
     }
-    return run;
+    return false;
   }
 
   void replay_stream(const Unit& unit, const ExecutedWrite& write) {
