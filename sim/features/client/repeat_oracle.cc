@@ -60,7 +60,10 @@ void RepeatOracle::note_request(const client::Request& request) {
     if (!is_claim(request)) transaction_.is_claimed = false;
     return expect_repeatable(is_claim(request) ? "claimed" : "repeated");
   }
-  if (!opening.empty()) transaction_ = {.began = world_.now()};
+  // A claim runs beside the requests that the call has already sent, and those may still succeed.
+  if (!opening.empty())
+    transaction_ = {.began = world_.now(),
+                    .has_statement = is_claim(request) && transaction_.has_statement};
   if (opening.starts_with(R"({"sql":"BEGIN EXCLUSIVE)")) forbid("it is exclusive");
   const std::string_view body = request.body;
   transaction_.has_statement |= (opening.empty() ? body : opening).contains(kStatementMember);
