@@ -175,9 +175,16 @@ void LimitWatch::release_if(const std::function<bool(const Holding&)>& condition
   });
 }
 
+// A deposed leader counts its copy of a write until it steps down, although a successor has
+// committed another copy.
 bool LimitWatch::has_leader_applied(LogIndex index) const {
-  const std::optional<std::size_t> leader = world_.leader();
-  return leader && world_.machine(*leader).node().applied() >= index;
+  for (std::size_t i = 0; i < world_.size(); ++i) {
+    const Machine& machine = world_.machine(i);
+    if (machine.running() && machine.node().core().role() == raft::Role::leader &&
+        machine.node().applied() < index)
+      return false;
+  }
+  return world_.leader().has_value();
 }
 
 // During an outage, a node may not get to drop the work of a request that has failed.
