@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <limits>
 #include <utility>
+#include <variant>
 
 #include "base/hash.h"
 #include "sim/features/causes/lasting_causes.h"
 #include "sim/features/causes/setting_causes.h"
 #include "sim/world/world.h"
+#include "wire/frames.h"
 
 namespace lockstep::sim {
 namespace {
@@ -78,7 +80,20 @@ LimitWatch::LimitWatch(World& world)
     : world_(world),
       lasting_(world.part<LastingCauses>()),
       forwarded_requests_max_(varied_limit(world.swarm(), "forwarded_requests_max")),
-      stored_sql_bytes_max_(varied_limit(world.swarm(), "hrana_all_stored_bytes_max")) {}
+      stored_sql_bytes_max_(varied_limit(world.swarm(), "hrana_all_stored_bytes_max")) {
+  world.on_sent.listen([this](const Machine& machine, const wire::Frame& frame, Promise) {
+    const auto* const forward = std::get_if<wire::Forward>(&frame.body);
+    if (forward != nullptr && forward->target == "/db/queue")
+      send_batch(machine.number(), forward->body);
+  });
+}
+
+// A write queue sends its batch again after a timeout, and all copies can reach the leader at once.
+void LimitWatch::send_batch(std::size_t node, std::string_view command) {
+  const std::uint64_t hash = hash64(command);
+  if (std::exchange(last_batches_[node], hash) != hash) return;
+  hold(++last_id_, {.use = {.bytes = std::ssize(command)}, .since = world_.now()});
+}
 
 LimitWatch::RequestId LimitWatch::arrive(const api::Request& request, const Sent& sent) {
   const std::string_view target = request.target;

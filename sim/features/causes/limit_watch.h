@@ -93,6 +93,7 @@ class LimitWatch {
   };
   static constexpr std::size_t kLimits = static_cast<std::size_t>(Limit::count_);
 
+  void send_batch(std::size_t node, std::string_view command);
   void hold(std::uint64_t id, Holding holding);
   std::optional<Holding> release(std::uint64_t id);
   void release_if(const std::function<bool(const Holding&)>& condition);
@@ -103,7 +104,8 @@ class LimitWatch {
 
   World& world_;
   const LastingCauses& lasting_;
-  std::map<std::uint64_t, Holding> holdings_;  // By RequestId, or by the hash of a baton.
+  std::map<std::uint64_t, Holding> holdings_;          // By RequestId, or by the hash of a baton.
+  std::map<std::size_t, std::uint64_t> last_batches_;  // The hash of each node's, by its number.
   Use total_;
   NodeSet long_wals_;
   RequestId last_id_ = 0;
