@@ -303,7 +303,10 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
     run_sql(stream, "BEGIN");
     run_sql(stream, fmt::format(kStamp, "slow"));
     world_.run_for(swarm_.node.streams.idle_timeout + seconds(1));
+    const SimClock& clock_of_leader = world_.machine(leader()).clock();
+    const WallTime sent = clock_of_leader.wall();
     if (!execute(fmt::format(kStamp, "fast"))) return false;
+    const WallTime done = clock_of_leader.wall();
     run_sql(stream, "SELECT 1");
     const WallTime clock_of_target = world_.machine(target_).clock().wall();
     if (!post(leader(), "/leader?wait", fmt::format(R"({{"id":"{}"}})", name_of(target_))))
@@ -321,8 +324,10 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
                 clock_of_target.unix_ms)));
     if (response) {
       // Two clocks can show the same time in two scenes. The second write then changes nothing.
-      const std::string fast = JsonCheck(response->body).at("/results/0/values/0/2");
-      if (std::exchange(last_fast_, fast) == fast) return true;
+      const std::uint64_t fast = JsonCheck(response->body).number("/results/0/values/0/2");
+      const bool is_current =
+          std::cmp_less_equal(sent.unix_ms, fast) && std::cmp_less_equal(fast, done.unix_ms);
+      if (std::exchange(last_fast_, fast) == fast && is_current) return true;
     }
     return expect("transaction differs from plain SQLite",
                   response && JsonCheck(response->body).at("/results/0/values/0/0") == "new",
@@ -418,7 +423,7 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
   std::uint64_t transfers_ = 0;  // The TimeoutNow messages to the target.
   std::uint64_t traffic_ = 0;    // Raising it ends the steady writes.
   TimePoint paused_at_{};        // The pause has not begun earlier.
-  std::string last_fast_;        // The time that passed the previous stalled transaction.
+  std::uint64_t last_fast_ = 0;  // The column `fast` after the previous stalled transaction.
 };
 
 }  // namespace
