@@ -314,13 +314,17 @@ void MembershipDesk::take_in(const wire::JoinAsk& ask, const raft::Member* known
 // Second step: wait until the learner has the log up to where it was let in, then make it a voter.
 void MembershipDesk::finish_join(raft::Member member, Done done, TimePoint give_up) {
   if (!leads()) return done(fail(Errc::not_leader, "not leader"));
+  // The wait must end with the membership, because no other node can join under this ID meanwhile.
+  const auto* now = consensus_.core().membership().find(member.id);
+  if (now == nullptr || now->since != member.since)
+    return done(
+        fail(Errc::refused, "node " + member.id.value + " was removed while it was catching up"));
   const auto match = consensus_.core().match_index(member.id);
   // A joining node has no -auto-restore, so as the leader it would leave the database empty.
   if (match && *match >= joining_[member.id].needed && !proposer_.awaits_restore()) {
-    const auto* now = consensus_.core().membership().find(member.id);
     raft::Member learner = member;
     learner.voter = false;
-    learner.set_aside = now != nullptr && now->set_aside;
+    learner.set_aside = now->set_aside;
     return submit({.id = member.id,
                    .member = std::move(member),
                    .done = std::move(done),
