@@ -129,9 +129,9 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
   static_assert(excluded("the code that applies pages"));
   TRY(database_->apply({&entry, 1}));
   Unknown unknown = Unknown::nothing;
-  // A transaction that only stores its key has no write.
-  if (has_keys_on_streams_ && writes.empty()) keys_.note_unseen_key();
+  std::size_t position = 0;
   for (const ExecutedWrite& write : writes) {
+    note_omitted_commits(entry, position++);
     if (has_keys_on_streams_ && write.is_of_stream) keys_.note_unseen_key();
     TRY_ASSIGN(const wire::Command command, wire::decode_command(write.command));
     const auto is_generated = [](const wire::Statement& each) {
@@ -163,8 +163,17 @@ Status Differential::apply(const raft::Entry& entry, std::span<const ExecutedWri
     // The replica has no state between two requests of a batch that plain SQLite could go on from.
     unknown = unknown == Unknown::nothing ? follow(command, write, entry.index) : Unknown::all;
   }
+  note_omitted_commits(entry, position);
   if (unknown == Unknown::nothing) return {};
   return unknown == Unknown::all ? take_all() : take_counters();
+}
+
+// A stream's commit without a write still stores its key, also in an entry with other requests.
+void Differential::note_omitted_commits(const raft::Entry& entry, std::size_t position) {
+  if (!has_keys_on_streams_ || writes_ == nullptr) return;
+  const std::size_t commits =
+      writes_->omitted_commits({.index = entry.index, .term = entry.term}, position);
+  for (std::size_t i = 0; i < commits; ++i) keys_.note_unseen_key();
 }
 
 void Differential::follow_stream(const ExecutedWrite& write, LogIndex index) {

@@ -58,6 +58,7 @@ class Differential {
   // What plain SQLite has to copy from the replica, after a request that it cannot reproduce.
   enum class Unknown : std::uint8_t { nothing, counters, all };
   Unknown follow(const wire::Command& command, const ExecutedWrite& write, LogIndex index);
+  void note_omitted_commits(const raft::Entry& entry, std::size_t position);
   void follow_stream(const ExecutedWrite& write, LogIndex index);
   void judge_seed(const wire::Command& command, LogIndex index);
   bool is_executed(const wire::Command& command, const sql::CommandResult& result);

@@ -37,18 +37,26 @@ void WriteOracle::proposed(TimePoint now, raft::Position at, ExecutedWrite write
   batches_[{at.index, at.term}].push_back(std::move(write));
 }
 
+std::size_t WriteOracle::omitted_commits(raft::Position at, std::size_t position) const {
+  const auto found = omitted_.find({at.index, at.term, position});
+  return found == omitted_.end() ? 0 : found->second;
+}
+
 void WriteOracle::proposed_by_stream(raft::Position at, std::vector<StreamStatement> statements) {
   const auto is_of_workload = [](const StreamStatement& each) {
     return wire::first_sql_of(each.command).contains(kHranaPrefix);
   };
-  if (std::ranges::any_of(statements, is_of_workload))
-    return proposals_.push_back({at, std::move(statements)});
+  const auto omit = [&] { ++omitted_[{at.index, at.term, writes(at.index, at.term).size()}]; };
+  if (std::ranges::any_of(statements, is_of_workload)) {
+    proposals_.push_back({at, std::move(statements)});
+    return omit();
+  }
   // These concern only the stream's own connection, and a replay has one connection for all.
   std::erase_if(statements, [](const StreamStatement& each) {
     const std::string_view sql = wire::first_sql_of(each.command);
     return sql.starts_with("PRAGMA") || sql.contains(" temp.");
   });
-  if (statements.empty()) return;
+  if (statements.empty()) return omit();
   wire::CommandWriter joined(wire::CommandKind::request, false, false, {});
   for (const StreamStatement& each : statements) joined.statement(wire::first_sql_of(each.command));
   batches_[{at.index, at.term}].push_back({.command = joined.take(),

@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -56,7 +57,10 @@ class WriteOracle {
   void proposed_by_stream(raft::Position at, std::vector<StreamStatement> statements);
   // The requests that an entry commits, in the order of execution.
   [[nodiscard]] std::span<const ExecutedWrite> writes(LogIndex index, Term term) const;
-  // The same for all entries that were ever proposed, including those that were lost.
+  // The number of commits of streams that writes() leaves out directly before this position in it,
+  // such as one that only stores its key. The position may be its size.
+  [[nodiscard]] std::size_t omitted_commits(raft::Position at, std::size_t position) const;
+  // The requests of all entries that were ever proposed, including those that were lost.
   [[nodiscard]] const auto& all_writes() const { return batches_; }
   // The entries that name a table of the Hrana workload, oldest first. writes() leaves them out.
   [[nodiscard]] const std::vector<StreamProposal>& stream_proposals() const { return proposals_; }
@@ -68,6 +72,7 @@ class WriteOracle {
  private:
   Violations& violations_;
   std::map<std::pair<LogIndex, Term>, std::vector<ExecutedWrite>> batches_;
+  std::map<std::tuple<LogIndex, Term, std::size_t>, std::size_t> omitted_;
   std::vector<StreamProposal> proposals_;
   LeaderClocks clocks_;
   std::map<Term, WallTime> stamps_;  // The latest in each term.
