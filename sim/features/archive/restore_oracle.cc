@@ -49,7 +49,9 @@ void RestoreOracle::after_step(const Machine& machine, const std::vector<const M
   if (before.offset_ms && now.offset_ms > before.offset_ms)
     for (auto& [cluster, commits] : commits_)
       for (auto& [index, commit] : commits)
-        if (index > before.applied) commit.highest = std::max(commit.highest, now.wall);
+        if (index > before.applied && commit.highest < now.wall &&
+            excluded("entries dated by a clock that was set forward"))
+          commit.highest = now.wall;
   if (now.applied <= before.applied || !core.term_at(now.applied)) return;
   Commit first{.lowest = now.wall, .highest = now.wall};
   for (const Machine* each : all) {

@@ -107,7 +107,8 @@ std::optional<Term> CallWatch::undisturbed_term() const {
   if (!leader) return std::nullopt;
   // A node with a pending forced recovery follows the leader, but serves no client and reports no
   // cluster ID. Until every address reports the new ID, a client may not adopt it.
-  if (causes_.has_met_recovery(world_.now())) return std::nullopt;
+  if (causes_.has_met_recovery(world_.now()) && excluded("calls during a forced recovery"))
+    return std::nullopt;
   const raft::Core& core = world_.machine(*leader).node().core();
   for (std::size_t i = 0; i < world_.size(); ++i) {
     const Machine& machine = world_.machine(i);

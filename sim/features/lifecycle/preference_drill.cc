@@ -17,6 +17,7 @@
 #include "sim/clients/drills/drill.h"
 #include "sim/clients/drills/drill_stream.h"
 #include "sim/clients/requests.h"
+#include "sim/machine/util/excluded.h"
 #include "sim/world/world.h"
 #include "wire/frames.h"
 #include "wire/staged_file.h"
@@ -327,7 +328,9 @@ class PreferenceDrill : public Drill, public std::enable_shared_from_this<Prefer
       const std::uint64_t fast = JsonCheck(response->body).number("/results/0/values/0/2");
       const bool is_current =
           std::cmp_less_equal(sent.unix_ms, fast) && std::cmp_less_equal(fast, done.unix_ms);
-      if (std::exchange(last_fast_, fast) == fast && is_current) return true;
+      if (std::exchange(last_fast_, fast) == fast && is_current &&
+          excluded("equal times in two scenes of the preference drill"))
+        return true;
     }
     return expect("transaction differs from plain SQLite",
                   response && JsonCheck(response->body).at("/results/0/values/0/0") == "new",

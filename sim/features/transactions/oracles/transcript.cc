@@ -162,7 +162,9 @@ void Transcript::receive(const Reply& reply, Moment now) {
                               : call_.flaw == Flaw::taken_key     ? "the key of another request"
                                                                   : "a baton that is not valid"));
   // A node that loses its leader runs a request without writes again, and may then find its key.
-  may_have_stored_key_ |= has_no_write(call_) && sent_.lost_leaders != now_.lost_leaders;
+  may_have_stored_key_ |= !call_.key.empty() && has_no_write(call_) &&
+                          sent_.lost_leaders != now_.lost_leaders &&
+                          excluded("keyed requests that their node runs again");
   // A node that gets no response from the stream's owner looks the key up itself.
   const bool may_be_stored = !call_.key.empty() && (is_call_undecided_ || may_have_stored_key_ ||
                                                     call_.is_rerun || may_be_lost());
