@@ -314,7 +314,7 @@ void MembershipDesk::take_in(const wire::JoinAsk& ask, const raft::Member* known
 // Second step: wait until the learner has the log up to where it was let in, then make it a voter.
 void MembershipDesk::finish_join(raft::Member member, Done done, TimePoint give_up) {
   if (!leads()) return done(fail(Errc::not_leader, "not leader"));
-  // The wait must end with the membership, because no other node can join under this ID meanwhile.
+  // Stop waiting for a learner that was removed, because a waiting join blocks others with its ID.
   const auto* now = consensus_.core().membership().find(member.id);
   if (now == nullptr || now->since != member.since)
     return done(
