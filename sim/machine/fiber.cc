@@ -76,6 +76,18 @@ class Place {
   void arrived_from(Place& other) {
     __sanitizer_finish_switch_fiber(fake_, &other.stack_, &other.bytes_);
   }
+  // Frees the fake stack, where the sanitizer keeps a fiber's local variables. It frees one only
+  // when the fiber leaves for the last time, so this reports a switch to the fiber and a last one
+  // back, without making either.
+  void release() {
+    void* callers_fake = nullptr;
+    const void* callers_stack = nullptr;
+    std::size_t callers_bytes = 0;
+    __sanitizer_start_switch_fiber(&callers_fake, stack_, bytes_);
+    __sanitizer_finish_switch_fiber(fake_, &callers_stack, &callers_bytes);
+    __sanitizer_start_switch_fiber(nullptr, callers_stack, callers_bytes);
+    __sanitizer_finish_switch_fiber(callers_fake, nullptr, nullptr);
+  }
 
  private:
   ucontext_t context_{};
@@ -102,6 +114,7 @@ class Place {
     CHECK(false);
   }
   void arrived_from(Place& /*other*/) {}
+  void release() {}
 
  private:
   jmp_buf here_{};
@@ -154,6 +167,7 @@ Fiber::Fiber() : state_(std::make_unique<State>()) {
 
 Fiber::~Fiber() {
   CHECK(idle());
+  state_->own.release();
   spare_stacks().push_back(state_->stack);
 }
 
