@@ -90,6 +90,7 @@ lockstep_ci_test(quick.seeds 10 build/release/bin/lockstep-sim --seeds 501..700 
 lockstep_ci_test(sim.source_seeds 15 tests/e2e/sim/source_seeds --jobs ${jobs})
 lockstep_ci_test(sim.twice 10 build/release/bin/lockstep-sim --seeds 1..50 --twice)
 lockstep_ci_test(sim.marathon 10 build/release/bin/lockstep-sim --seeds 1..4 --marathon 30 --jobs ${jobs})
+lockstep_ci_test(sim.short_soaks 10 build/release/bin/lockstep-sim --seeds 5..24 --soak 1 --jobs ${jobs})
 lockstep_ci_test(sim.ageing 10 build/release/bin/lockstep-sim --seeds 5..6 --age 21 --jobs ${jobs})
 lockstep_ci_test(sim.sql 5 tests/e2e/sim/sql_stories 1..300)
 lockstep_ci_test(sim.plans 5 tests/e2e/sim/plan_corpus.py)

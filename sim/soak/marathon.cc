@@ -39,6 +39,11 @@ Swarm draw_marathon(const Rng& rng, bool is_busy) {
   swarm.safety *= 3;
   swarm.fault_interval *= 3;
   node.scrub_interval = 24 * kHour;
+  // KeyedCounter retries without a deadline, and checks the retention that the manual promises.
+  if (swarm.expires_keys && excluded("short key retention with retries")) {
+    swarm.expires_keys = false;
+    node.database.keys = {};
+  }
   if (is_busy) {
     node.durable_point_entries = std::max<std::uint64_t>(node.durable_point_entries, 200);
     node.checkpoint_wal_bytes = 1u << 20;
