@@ -18,7 +18,7 @@ list(JOIN runs_alone "|" runs_alone)
 set(uses_one_core "^(fuzz|hashes|checkers|sim)\\.")
 # These keep every core busy, and leave one slot for a test that waits.
 math(EXPR all_but_one_slot "2 * ${jobs} - 1")
-set(uses_all_cores "^(quick|sweep|mutation)\\.|^(asan|ubsan)\\.(unit|sweep)$|^sim\\.(marathon|ageing|source_seeds)$")
+set(uses_all_cores "^(quick|sweep|mutation)\\.|^(asan|ubsan)\\.(unit|sweep)$|^sim\\.(marathon|short_soaks|ageing|source_seeds)$")
 # The tests with real processes get a second run if they fail (ci/lib/run_ctest.py). The others run seeds, or do not
 # mark wrong data in their output.
 set(repeatable "^(cluster|docs|chaos|chaos-bugs|console|discovery|packaging|upgrade)\\.|^releases\\.(data|interface|programs)$|san\\.(load|library)")

@@ -17,7 +17,9 @@ namespace {
 constexpr std::uint64_t kDocumentedFeedBytes = std::uint64_t{256} << 20U;
 // Deletion goes a little beyond the limit, and ends within a commit.
 constexpr std::uint64_t kFeedBytesSlack = 1U << 20U;
-// The log waits until a 64th of the retention has expired.
+// The log waits until a 64th of the retention has expired, which is 22.5 minutes.
+constexpr Duration kFeedDeletionBegins = kDocumentedRetention + (kDocumentedRetention / 64);
+// A deletion is overdue at this time after the end of the retention.
 constexpr Duration kFeedDeletionDelay = std::chrono::minutes(30);
 // Changes are deleted only by later commits. Each must delete at least this much of what is
 // overdue.
@@ -124,7 +126,7 @@ bool FeedRetentionOracle::read_extent() {
 }
 
 bool FeedRetentionOracle::has_expired_changes() const {
-  return log_.oldest + kDocumentedRetention + kFeedDeletionDelay < cluster_.now() ||
+  return log_.oldest + kFeedDeletionBegins < cluster_.now() ||
          bytes() + kFeedBytesSlack >= kDocumentedFeedBytes;
 }
 
