@@ -202,6 +202,20 @@ bool LimitWatch::has_leader_applied(LogIndex index) const {
   return world_.leader().has_value();
 }
 
+// A clock can drift for the rest of a run, so an outage may never end. The failed requests that
+// only wait for its end become one sum, or each expiry of a soak test would look at all of them
+// again.
+void LimitWatch::merge_overdue_requests() {
+  std::erase_if(holdings_, [this](const auto& entry) {
+    const Holding& each = entry.second;
+    const bool is_overdue = !each.is_in_progress && !each.entry && each.use.streams == 0 &&
+                            each.use.queued_requests == 0 &&
+                            world_.now() - each.since > kFailedRequestLife;
+    if (is_overdue) overdue_.add(each.use, 1);
+    return is_overdue;
+  });
+}
+
 // During an outage, a node may not get to drop the work of a request that has failed.
 void LimitWatch::expire() {
   const TimePoint now = world_.now();
@@ -215,7 +229,9 @@ void LimitWatch::expire() {
     holding.since = now;
   }
   release_if([this](const Holding& each) { return each.entry && has_leader_applied(*each.entry); });
-  if (holdings_.empty() || lasting_.was_disturbed(std::nullopt, now - kFailedRequestLife)) return;
+  merge_overdue_requests();
+  if (lasting_.was_disturbed(std::nullopt, now - kFailedRequestLife)) return;
+  total_.add(std::exchange(overdue_, {}), -1);
   const node::StreamOptions& limits = world_.swarm().node.streams;
   const Duration stream_life =
       std::max(limits.stream_idle_timeout, limits.idle_timeout + limits.read_idle_timeout);

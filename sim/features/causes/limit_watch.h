@@ -98,6 +98,7 @@ class LimitWatch {
   std::optional<Holding> release(std::uint64_t id);
   void release_if(const std::function<bool(const Holding&)>& condition);
   [[nodiscard]] bool has_leader_applied(LogIndex index) const;
+  void merge_overdue_requests();
   void expire();
   void compare();
   [[nodiscard]] bool was_reached(Limit limit, TimePoint time) const;
@@ -106,7 +107,8 @@ class LimitWatch {
   const LastingCauses& lasting_;
   std::map<std::uint64_t, Holding> holdings_;          // By RequestId, or by the hash of a baton.
   std::map<std::size_t, std::uint64_t> last_batches_;  // The hash of each node's, by its number.
-  Use total_;
+  Use overdue_;  // Of failed requests that are no longer in holdings_.
+  Use total_;    // Of holdings_ and overdue_.
   NodeSet long_wals_;
   RequestId last_id_ = 0;
   std::int64_t keys_ = 0;
