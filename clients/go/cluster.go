@@ -220,8 +220,7 @@ func (c *cluster) closeStream(owner *node, baton string) {
 		defer c.background.RUnlock()
 		for failures, end := 0, time.Now().Add(silentNodeWait); failures < 3; {
 			_, err := owner.ask(context.Background(), call{target: pipelinePath, clusterID: c.clusterID()}, body)
-			var network net.Error
-			if err != nil && !(errors.As(err, &network) && network.Timeout()) {
+			if network, ok := errors.AsType[net.Error](err); err != nil && !(ok && network.Timeout()) {
 				failures++
 			} else if err == nil || c.isClosed.Load() || time.Now().After(end) {
 				return

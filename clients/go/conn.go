@@ -205,8 +205,7 @@ func (c *conn) commitReads(ctx context.Context, commit []statement) (reply, erro
 	if err == nil && answer.err != nil {
 		err = answer.err
 	}
-	var failure *Error
-	if err != nil && !(errors.As(err, &failure) && failure.isFault()) {
+	if failure, ok := errors.AsType[*Error](err); err != nil && !(ok && failure.isFault()) {
 		return reply{}, err
 	}
 	c.rollBack()
@@ -215,8 +214,8 @@ func (c *conn) commitReads(ctx context.Context, commit []statement) (reply, erro
 
 // noteFailure decides whether an error has ended the transaction.
 func (c *conn) noteFailure(err error, isOfStatement bool, first verb) {
-	var failure *Error
-	isFault := errors.As(err, &failure) && failure.isFault()
+	failure, ok := errors.AsType[*Error](err)
+	isFault := ok && failure.isFault()
 	if errors.Is(err, ErrRetryable) {
 		for _, each := range slices.Backward(c.tx.undos) {
 			each()

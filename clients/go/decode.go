@@ -55,7 +55,7 @@ type span struct{ start, end int }
 
 // decodeReply takes over the parts, which may be nil. They are void unless all statements succeeded.
 func decodeReply(body []byte, parts *spool, statements []statement) (reply, error) {
-	r := replyReader{jsonReader: jsonReader{data: body}, statements: statements}
+	r := replyReader{data: body, statements: statements}
 	for key := range r.members {
 		switch string(key) {
 		case "baton":
@@ -128,7 +128,7 @@ func hashRows(digest *maphash.Hash, array []byte) {
 
 // decodePart appends the cells of a part whose rows have this many columns.
 func decodePart(cells []driver.Value, part []byte, columns int) ([]driver.Value, error) {
-	r := replyReader{jsonReader: jsonReader{data: part}}
+	r := replyReader{data: part}
 	cells = r.readRows(cells)
 	if r.peek(); r.at != len(part) || columns == 0 || len(cells)%columns != 0 {
 		r.fail()

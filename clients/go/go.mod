@@ -1,11 +1,11 @@
 module lockstep
 
-go 1.23
+go 1.27
 
 require gorm.io/gorm v1.31.2
 
 require (
 	github.com/jinzhu/inflection v1.0.0 // indirect
 	github.com/jinzhu/now v1.1.5 // indirect
-	golang.org/x/text v0.20.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )

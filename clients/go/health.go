@@ -52,13 +52,13 @@ func (n *node) checkHealth(ctx context.Context, token string) health {
 		return known.result
 	}
 	head, err := n.ask(ctx, call{target: healthPath, nodeToken: token})
-	var network net.Error
+	network, isNetwork := errors.AsType[net.Error](err)
 	result := healthy
 	switch {
 	case ctx.Err() != nil:
 		return notReached
 	// A host that refuses the check would also reset the waiting connection if the node had died.
-	case errors.As(err, &network) && network.Timeout(), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
+	case isNetwork && network.Timeout(), errors.Is(err, syscall.EHOSTUNREACH), errors.Is(err, syscall.ENETUNREACH):
 		result = notReached
 	// A connection without a token is still waiting for its first response, which should be quick.
 	case head.isUnreachable, token == "" && head.nodeToken != "":

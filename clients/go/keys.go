@@ -99,7 +99,7 @@ func (s *stream) commitNothing(ctx context.Context, key string) *Error {
 	}
 	// The transaction gets a stream of its own, because PRAGMA query_only would refuse it.
 	own := stream{cluster: s.cluster, http: s.http, choice: s.choice, clusterID: s.clusterID}
-	d := delivery{request: request{statements: []statement{{sql: "BEGIN IMMEDIATE"}, {sql: "COMMIT"}}}, key: key,
+	d := delivery{statements: []statement{{sql: "BEGIN IMMEDIATE"}, {sql: "COMMIT"}}, key: key,
 		staysOnNode: true, mayHaveCommitted: true}
 	d.body = appendRequests(nil, d.statements, false)
 	answer, failure := own.attempt(ctx, &d)

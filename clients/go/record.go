@@ -186,7 +186,7 @@ func (s *stream) sendRecord(ctx context.Context) (isLost bool, err error) {
 // delivery prepares the repeat of the request with this number.
 func (r *record) delivery(number int) delivery {
 	each, start := r.requests[number], 0
-	d := delivery{request: request{statements: make([]statement, each.statements)}, isRepeat: true}
+	d := delivery{statements: make([]statement, each.statements), isRepeat: true}
 	if number == 0 {
 		d.statements[0].verb, d.counters = verbBegin, r.usedCounters
 	} else {

@@ -59,8 +59,8 @@ func RetryTx(ctx context.Context, options *sql.TxOptions, transaction func(*sql.
 }
 
 func isConflict(err error) bool {
-	var failure *Error
-	return errors.As(err, &failure) && failure.Code == codeConflict
+	failure, ok := errors.AsType[*Error](err)
+	return ok && failure.Code == codeConflict
 }
 
 // Retry calls transaction again, with exponential backoff, while its error matches [ErrRetryable].
@@ -95,8 +95,7 @@ func retry(ctx context.Context, readLinearizably func(*session.Tracker), transac
 			return err
 		}
 		if pauses.wait(ctx, retryLimit) {
-			var failure *Error
-			if errors.As(err, &failure) && failure.session != nil {
+			if failure, ok := errors.AsType[*Error](err); ok && failure.session != nil {
 				readLinearizably(failure.session)
 			}
 			continue

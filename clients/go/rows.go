@@ -72,7 +72,7 @@ func (r *rows) Next(row []driver.Value) error {
 	for i, declared := range r.types {
 		row[i] = r.current[i]
 		if number, ok := row[i].(int64); ok && sqltext.SameName(declared, "boolean") {
-			row[i] = number > 0
+			row[i] = number != 0
 		} else if isTimeType(declared) {
 			row[i] = r.asTime(row[i])
 		}

@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 from typing import NoReturn
 
-# Of the tests' Go modules, this one needs the newest Go.
+# No other Go module of the tests needs a newer Go than this one.
 TESTS_GO_MOD = Path(__file__).resolve().parents[1] / "deploy/manifests/go.mod"
 
 

@@ -69,8 +69,8 @@ func executeFirstAccepted(db *gorm.DB, change alteration) error {
 	for _, text := range change {
 		start := time.Now()
 		_, err := db.Statement.ConnPool.ExecContext(db.Statement.Context, text)
-		var failure *lockstep.Error
-		if errors.As(err, &failure) && (failure.Code == "SQLITE_ERROR" || failure.Code == "SQLITE_CONSTRAINT") {
+		failure, ok := errors.AsType[*lockstep.Error](err)
+		if ok && (failure.Code == "SQLITE_ERROR" || failure.Code == "SQLITE_CONSTRAINT") {
 			continue
 		}
 		db.Logger.Trace(db.Statement.Context, start, func() (string, int64) { return text, 0 }, err)

@@ -57,8 +57,7 @@ func newShop() *shop {
 
 // isConflict matches PostgreSQL's serialization failure and deadlock, and Lockstep's retryable errors.
 func isConflict(err error) bool {
-	var failure *pgconn.PgError
-	if errors.As(err, &failure) {
+	if failure, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return failure.Code == "40001" || failure.Code == "40P01"
 	}
 	return errors.Is(err, lockstep.ErrRetryable)

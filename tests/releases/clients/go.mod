@@ -1,6 +1,6 @@
 module goapi
 
-go 1.23
+go 1.27
 
 require lockstep v0.0.0
 

@@ -1,6 +1,6 @@
 module check_then_insert
 
-go 1.23
+go 1.27
 
 require (
 	gorm.io/gorm v1.31.2
@@ -10,7 +10,7 @@ require (
 require (
 	github.com/jinzhu/inflection v1.0.0 // indirect
 	github.com/jinzhu/now v1.1.5 // indirect
-	golang.org/x/text v0.20.0 // indirect
+	golang.org/x/text v0.45.0 // indirect
 )
 
 replace lockstep => ../../../../clients/go

@@ -48,9 +48,7 @@ func main() {
 
 	var workers sync.WaitGroup
 	for range 3 {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			for _, email := range emails {
 				if fixed {
 					must(lockstepgorm.RunTransaction(db, func(tx *gorm.DB) error { return register(tx, email) }))
@@ -58,7 +56,7 @@ func main() {
 					must(register(db, email))
 				}
 			}
-		}()
+		})
 	}
 	workers.Wait()
 

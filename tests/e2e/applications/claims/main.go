@@ -80,11 +80,9 @@ func main() {
 	seen := make([][]string, workers)
 	var group sync.WaitGroup
 	for worker := range workers {
-		group.Add(1)
-		go func() {
-			defer group.Done()
+		group.Go(func() {
 			seen[worker] = placeOrders(db, worker, orders)
-		}()
+		})
 	}
 	group.Wait()
 	for _, tokens := range seen {

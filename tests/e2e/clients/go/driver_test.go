@@ -225,7 +225,7 @@ func TestExecManyIsAtomic(t *testing.T) {
 }
 
 func TestPragmasOfTheDSN(t *testing.T) {
-	for _, name := range strings.Fields(`automatic_index count_changes foreign_keys full_column_names
+	for name := range strings.FieldsSeq(`automatic_index count_changes foreign_keys full_column_names
 		ignore_check_constraints legacy_alter_table recursive_triggers reverse_unordered_selects
 		short_column_names trusted_schema`) {
 		for _, value := range []string{"0", "1"} {

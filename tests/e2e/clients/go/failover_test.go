@@ -50,9 +50,7 @@ func TestFailoversLoseAndDoubleNothing(t *testing.T) {
 
 	var fed []string
 	var lines, events, ids atomic.Int64
-	consumer.Add(1)
-	go func() {
-		defer consumer.Done()
+	consumer.Go(func() {
 		err := lockstep.FollowChanges(following, db, lockstep.FeedOptions{Tables: []string{"ledger"}}, func(commit lockstep.Commit) error {
 			for _, event := range commit.Events {
 				if event.Op != "SCHEMA" { // A node that lags begins the feed before CREATE TABLE.
@@ -66,21 +64,19 @@ func TestFailoversLoseAndDoubleNothing(t *testing.T) {
 		if !errors.Is(err, context.Canceled) {
 			t.Error("the feed ended:", err)
 		}
-	}()
+	})
 	waitUntil(t, "the start of the feed", func() bool { return lines.Load() > 0 })
 
 	done := make([]atomic.Int64, 4)
 	for i := range done {
-		writers.Add(1)
-		go func() {
-			defer writers.Done()
+		writers.Go(func() {
 			for ; running.Err() == nil; time.Sleep(5 * time.Millisecond) {
 				if err := writeOnce(db, ids.Add(1)); err != nil {
 					t.Error(err)
 				}
 				done[i].Add(1)
 			}
-		}()
+		})
 	}
 	allProgress := func(when string) {
 		for i := range done {

@@ -166,8 +166,7 @@ func TestMigrationsThroughOtherPools(t *testing.T) {
 		var group sync.WaitGroup
 		errs := make([]error, 3)
 		for i := range errs {
-			group.Add(1)
-			go func() { defer group.Done(); errs[i] = orm.AutoMigrate(&Parent{}, &Racer{}) }()
+			group.Go(func() { errs[i] = orm.AutoMigrate(&Parent{}, &Racer{}) })
 		}
 		group.Wait()
 		return errors.Join(append(errs, migrateParents(orm))...)

@@ -179,9 +179,7 @@ func TestForUpdateTakesTheWriter(t *testing.T) {
 	}
 	var workers sync.WaitGroup
 	for worker := range 4 {
-		workers.Add(1)
-		go func() {
-			defer workers.Done()
+		workers.Go(func() {
 			for range 5 {
 				if err := orm.Transaction(func(tx *gorm.DB) (err error) {
 					var n int
@@ -196,7 +194,7 @@ func TestForUpdateTakesTheWriter(t *testing.T) {
 					t.Error(err)
 				}
 			}
-		}()
+		})
 	}
 	workers.Wait()
 

@@ -1,6 +1,6 @@
 module lockstep/adapter
 
-go 1.23
+go 1.27
 
 require lockstep v0.0.0
 
