@@ -7,6 +7,7 @@ tests. The exit code is 1 if a linter reports a problem.
 import argparse
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections import defaultdict
@@ -38,6 +39,8 @@ BATCH_LIST = "ci/lib/batches.txt"
 # The preset compiles each file alone, so its compilation database has an entry for each.
 CONFIGURE = ["cmake", "--preset", "clang", "-Wno-dev"]
 DATABASE = "build/clang"
+# The programs that were written against earlier releases. Their files must not change.
+RELEASED_PROGRAMS = "tests/releases/*/clients/*"
 CLANG_TIDY = "clang-tidy-22"
 
 
@@ -116,6 +119,17 @@ def write_prelude(first: Path, others: list[Path]) -> Path:
     return prelude
 
 
+def go_module_flags(package: Path) -> list[str]:
+    """Lets Go raise the requirements of a released program, in a copy of its go.mod."""
+    if not package.match(RELEASED_PROGRAMS):
+        return []
+    copy = ROOT / "build/lint" / package
+    copy.mkdir(parents=True, exist_ok=True)
+    for name in "go.mod", "go.sum":
+        shutil.copyfile(package / name, copy / name)
+    return [f"-modfile={copy / 'go.mod'}", "-mod=mod"]
+
+
 def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
     names = [str(file) for file in files]
     if language == "C++":
@@ -155,7 +169,7 @@ def commands(language: str, files: list[Path]) -> Iterator[list[str]]:
             uses_gorm = any('"gorm.io/driver/sqlite"' in file.read_text()
                             for file in package.glob("*.go"))
             yield ["env", f"--chdir={package}", *(["CGO_ENABLED=0"] if uses_gorm else []),
-                   "go", "vet", "."]
+                   "go", "vet", *go_module_flags(package), "."]
     else:
         yield ["flake8", "--config=.flake8", *names]
         # Folders reuse module names, and runs in parallel can corrupt a shared cache.
