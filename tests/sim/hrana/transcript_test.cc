@@ -249,6 +249,43 @@ TEST(KeyedRequest, sql_error_needs_a_second_transaction) {
   EXPECT_TRUE(may_fail_with(400, "SQLITE_ERROR", {}, {Role::write, Role::begin}));
 }
 
+// Whether an earlier attempt may still run after a later one has succeeded with these statements.
+bool stays_undecided(const std::vector<Role>& roles, Moment later) {
+  Violations violations;
+  const Transcript::Options options;
+  Transcript stream(violations, options, 0);
+  Call call{.key = "k"};
+  Reply reply{.baton = "b"};
+  for (const Role role : roles) {
+    call.operations.push_back({.steps = {{.statement = {.role = role}}}});
+    reply.results.push_back({success()});
+  }
+  stream.send(call, {.clocks = {TimePoint{}}});
+  stream.no_response();
+  stream.send_again();
+  later.clocks.resize(1);
+  stream.receive(reply, later);
+  EXPECT_FALSE(violations.any());
+  return !stream.undecided().empty();
+}
+
+TEST(KeyedRequest, rollback_leaves_its_key_unused_only_if_its_transaction_may_have_been_lost) {
+  using enum Role;
+  const std::vector roles{begin_immediate, write, rollback, begin, read, commit};
+  EXPECT_TRUE(stays_undecided(roles, {.suspended_steps = 1}));
+  EXPECT_TRUE(stays_undecided(roles, {.idle_timeouts = 1}));
+  EXPECT_FALSE(stays_undecided(roles, {}));
+}
+
+TEST(KeyedRequest, committed_write_uses_its_key_up) {
+  using enum Role;
+  const Moment later{.suspended_steps = 1};
+  EXPECT_FALSE(stays_undecided({begin, write, commit}, later));
+  EXPECT_FALSE(stays_undecided({write, begin, write, rollback}, later));
+  EXPECT_FALSE(stays_undecided({begin, write, rollback, write}, later));
+  EXPECT_FALSE(stays_undecided({begin, write, rollback, begin, write, commit}, later));
+}
+
 TEST(KeyedRequest, new_stream_does_not_expire) {
   EXPECT_FALSE(may_fail_with(400, "STREAM_EXPIRED"));
 }

@@ -108,6 +108,29 @@ bool skips_all_its_writes(const Call& call, const Reply& reply) {
   return has_skipped;
 }
 
+// Whether a request that began outside a transaction and had no error has executed a write, and has
+// undone each one with a ROLLBACK.
+bool rolls_back_all_its_writes(const Call& call, const Reply& reply) {
+  bool is_open = false;
+  bool has_pending_write = false;
+  bool has_undone_write = false;
+  for (std::size_t i = 0; i < call.operations.size(); ++i) {
+    const Operation& operation = call.operations[i];
+    if (operation.kind == Operation::Kind::describe) continue;
+    for (std::size_t step = 0; step < operation.steps.size(); ++step) {
+      if (operation.kind == Operation::Kind::batch && !reply.results[i][step].is_ok()) continue;
+      const Statement& statement = operation.steps[step].statement;
+      if (statement.role == Role::write) has_pending_write = true;
+      if (statement.role == Role::rollback && std::exchange(has_pending_write, false))
+        has_undone_write = true;
+      if (statement.begins() || statement.role == Role::savepoint) is_open = true;
+      if (statement.may_commit() || statement.role == Role::rollback) is_open = false;
+      if (has_pending_write && !is_open) return false;
+    }
+  }
+  return has_undone_write && !has_pending_write;
+}
+
 bool has_no_write(const Call& call) {
   return std::ranges::count(call.statements(), Role::write, &Statement::role) == 0;
 }
@@ -179,7 +202,20 @@ void Transcript::receive(const Reply& reply, Moment now) {
     is_usable_ = false;
     return;
   }
+  if (!is_open() && is_call_undecided_ && may_hide_lost_transaction(reply) &&
+      // A ROLLBACK succeeds even if its transaction was lost to a conflict or a timeout. Such an
+      // attempt stores no key, so an earlier one may still run and store it.
+      excluded("retries whose ROLLBACK may hide a lost transaction")) {
+    is_usable_ = false;
+    return;
+  }
   on_results(reply);
+}
+
+bool Transcript::may_hide_lost_transaction(const Reply& reply) const {
+  return !call_.key.empty() && rolls_back_all_its_writes(call_, reply) &&
+         (can_fail_keyed_request("SQLITE_BUSY_SNAPSHOT") ||
+          can_fail_keyed_request("TRANSACTION_TIMEOUT"));
 }
 
 void Transcript::on_request_error(const Reply& reply) {

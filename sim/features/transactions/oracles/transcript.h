@@ -82,6 +82,7 @@ class Transcript {
 
   void on_request_error(const Reply& reply);
   void on_results(const Reply& reply);
+  [[nodiscard]] bool may_hide_lost_transaction(const Reply& reply) const;
   // These return false if the state of the stream is no longer known.
   bool on_operation(const Operation& operation, const std::vector<Outcome>& outcomes);
   bool on_sequence(const Operation& operation, const Outcome& outcome);
