@@ -219,7 +219,9 @@ void StepServer::check_limits(Guest& guest, TimePoint now) {
   if (!guest.transaction) return;
   const Transaction& transaction = *guest.transaction;
   if (guest.running && guest.running->terms.demand && guest.running->terms.demand->has_ended())
-    return abort(guest, {StreamError::Kind::aborted, "its client has disconnected"});
+    return abort(guest, {StreamError::Kind::aborted,
+                         "its client has disconnected, or its node has stopped waiting for the "
+                         "leader"});
   const bool is_open = guest.recorded_step != 0 || transaction.record.begins ||
                        (guest.running && guest.running->step.expects_transaction);
   if (is_open && transaction.in_transaction && transaction.since &&
