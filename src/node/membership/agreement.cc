@@ -166,8 +166,10 @@ std::string Agreement::differs() const {
   const bool enforced = in_force().foreign_keys;
   const std::string extensions = directory_.extensions().differences();
   if (enforced == options_.database.foreign_keys) return extensions;
-  return std::string("the cluster ") + (enforced ? "enforces" : "does not enforce") +
-         " foreign keys, so -fk on this node is ignored (change the setting with POST /settings)" +
+  const std::string difference =
+      enforced ? "the cluster enforces foreign keys, although this node was started without -fk"
+               : "the cluster does not enforce foreign keys, so -fk on this node is ignored";
+  return difference + " (change the setting with POST /settings)" +
          (extensions.empty() ? "" : "; " + extensions);
 }
 

@@ -59,6 +59,7 @@ TEST_F(SettingsDrama, foreign_keys_are_enforced_as_the_log_says_whoever_leads) {
   }
   EXPECT_EQ(status(0).differs, "");
   EXPECT_TRUE(status(1).differs.contains("enforces foreign keys")) << status(1).differs;
+  EXPECT_TRUE(status(1).differs.contains("started without -fk")) << status(1).differs;
 }
 
 // Also of entries that are applied anew after a restart, before and after the change.
