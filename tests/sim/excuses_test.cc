@@ -6,6 +6,7 @@
 #include "sim/clients/full_disks.h"
 #include "sim/clients/requests.h"
 #include "sim/features/archive/archive_damage.h"
+#include "sim/features/archive/late_appends.h"
 #include "sim/features/changes/change_copy.h"
 #include "sim/features/changes/change_oracle.h"
 #include "sim/features/changes/gap_causes.h"
@@ -117,6 +118,46 @@ TEST(DamagedArchive, an_object_explains_nothing_after_a_later_base_or_in_another
   EXPECT_TRUE(damage.has_mark());
   damage.replaced(".last-cluster");
   EXPECT_FALSE(damage.has_mark());
+}
+
+class DelayedAppends : public Excuses {
+ protected:
+  // Holds the leader's messages to a follower for `delay`, commits a write right after the first
+  // of them was sent, and stops when they have arrived.
+  void commit_while_delayed(Duration delay) {
+    late = &world->part<LateAppends>();
+    const std::size_t leader = *world->leader();
+    follower = (leader + 1) % 3;
+    const TimePoint until = world->now() + delay;
+    world->network().clog(leader, follower, until);
+    world->run_for(world->swarm().node.raft.heartbeat_interval + milliseconds(5));
+    before = world->machine(leader).node().core().commit();
+    ASSERT_TRUE(write(leader, 1, 1));
+    world->run_for(until - world->now() + milliseconds(10));
+  }
+  [[nodiscard]] Duration timeout() const { return world->swarm().node.raft.election_timeout; }
+  [[nodiscard]] WallTime ago(Duration age) {
+    return {world->machine(follower).clock().wall().unix_ms - (age / milliseconds(1))};
+  }
+
+  const LateAppends* late = nullptr;
+  std::size_t follower = 0;
+  LogIndex before;
+};
+
+TEST_F(DelayedAppends, explain_a_bound_only_for_their_receiver_and_later_entries) {
+  commit_while_delayed(5 * timeout());
+  EXPECT_TRUE(late->explain(before.next(), ago(4 * timeout()), follower));
+  EXPECT_TRUE(late->explain(before.next(), ago(4 * timeout())));
+  EXPECT_FALSE(late->explain(before.next(), ago(4 * timeout()), (follower + 1) % 3));
+  EXPECT_FALSE(late->explain(before, ago(4 * timeout()), follower));
+  EXPECT_FALSE(late->explain(before.next(), ago(2 * timeout()), follower))
+      << "a node must allow for a delay of three election timeouts";
+}
+
+TEST_F(DelayedAppends, explain_nothing_within_three_election_timeouts) {
+  commit_while_delayed(2 * timeout());
+  EXPECT_FALSE(late->explain(before.next(), ago(4 * timeout())));
 }
 
 class MisplacedBatch : public Excuses {

@@ -15,6 +15,7 @@
 #include "sim/clients/final/healed_requests.h"
 #include "sim/features/archive/archive_damage.h"
 #include "sim/features/archive/archive_oracle.h"
+#include "sim/features/archive/late_appends.h"
 #include "sim/features/archive/restore_oracle.h"
 #include "sim/features/archive/writer_oracle.h"
 #include "sim/features/backup/restore_drills.h"
@@ -203,7 +204,8 @@ struct SimArchive::Bucket {
   SimStore store;
   ArchiveDamage damage;
   ArchiveOracle oracle;
-  RestoreOracle restores{world.violations(), world.rng().derive("restore oracle")};
+  RestoreOracle restores{world.violations(), world.part<LateAppends>(),
+                         world.rng().derive("restore oracle")};
   ArchiveWriterOracle writers;
   bool has_twin = false;
   bool has_twin_announced = false;

@@ -1,6 +1,7 @@
 // The continuous archive. Its drill is with those of the backups, whose clusters it shares.
 #include <functional>
 #include "sim/features/archive/archive.h"
+#include "sim/features/archive/late_appends.h"
 #include "sim/features/features.h"
 #include "sim/oracles/life_oracle.h"
 #include "sim/world/settings.h"
@@ -23,6 +24,7 @@ Feature archive_feature() {
   };
   feature.attach = [](World& world) {
     if (!world.swarm().keeps_history) return;
+    if (world.swarm().archives) world.part<LateAppends>();
     auto* const archive = &world.part<SimArchive>();
     world.life_oracle().watch_archive = std::bind_front(&SimArchive::watch_stop, archive);
     world.on_node_options.listen(std::bind_front(&SimArchive::configure, archive));

@@ -10,6 +10,7 @@
 
 #include "base/hash.h"
 #include "sim/features/archive/inspection_oracle.h"
+#include "sim/features/archive/late_appends.h"
 #include "sim/machine/machine.h"
 #include "sim/machine/store/memory_store.h"
 #include "sim/machine/util/excluded.h"
@@ -263,6 +264,13 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     }
     return had_passed && excluded("doubtful restore times");
   };
+  // The range ends before an entry that a late message has caused to be dated after `time`.
+  const auto ends_at_misdated_entry = [&] {
+    const auto next = content.entries.find(range.latest.next());
+    return next != content.entries.end() && next->second.earliest > time &&
+           late_appends_.explain(next->first, next->second.earliest) &&
+           excluded("archive times after a late message");
+  };
   // An entry's time is when its leader applied it, which can be after a follower did. If that
   // leader is then deposed, the next entries have no such time, but cannot be due before this one.
   bool follows_slow_leader = false;
@@ -283,7 +291,8 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     if (index > range.latest && highest <= time && !is_step_hidden(index) &&
         !(follows_slow_leader && excluded("doubtful restore times")) &&
         !(content.hides_step_in_object(index, time) &&
-          excluded("steps of a clock inside one log object")))
+          excluded("steps of a clock inside one log object")) &&
+        !ends_at_misdated_entry())
       return fmt::format("{}, but entry {} was committed by {}", result, index.value,
                          restore::time_text(highest));
     if (index <= range.earliest && lowest > time)

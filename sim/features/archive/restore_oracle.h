@@ -22,6 +22,7 @@
 
 namespace lockstep::sim {
 
+class LateAppends;
 class Machine;
 
 // The database hash, counted from the file and not taken from the restore's own check.
@@ -32,7 +33,8 @@ class RestoreOracle {
   // The stored bytes by object name, without the prefix of the archive.
   using Objects = std::map<std::string, std::string_view>;
 
-  RestoreOracle(Violations& violations, Rng rng) : violations_(violations), rng_(rng) {}
+  RestoreOracle(Violations& violations, const LateAppends& late_appends, Rng rng)
+      : violations_(violations), late_appends_(late_appends), rng_(rng) {}
 
   // Records when entries are applied.
   void after_step(const Machine& machine, const std::vector<const Machine*>& all);
@@ -85,6 +87,7 @@ class RestoreOracle {
   [[nodiscard]] const Commit* find_commit(const Content& content, LogIndex index) const;
 
   Violations& violations_;
+  const LateAppends& late_appends_;
   Rng rng_;
   std::map<std::string, std::map<LogIndex, Commit>, std::less<>> commits_;  // By cluster ID.
   std::map<std::size_t, Observed> machines_;

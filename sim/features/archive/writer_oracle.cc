@@ -8,6 +8,7 @@
 
 #include "node/archive/catalog.h"
 #include "sim/clients/full_disks.h"
+#include "sim/features/archive/late_appends.h"
 #include "sim/features/causes/error_judge.h"
 #include "sim/machine/cause_ledger.h"
 #include "sim/machine/util/excluded.h"
@@ -213,6 +214,11 @@ void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, con
     const WallTime last = found->second.leader_applied[machine.number()];
     violations_.judged("archive has a wrong time");
     if (first <= entry.time && entry.earliest <= last) continue;
+    // The manual assumes that a message takes less than three election timeouts.
+    if (first <= entry.time &&
+        world_.part<LateAppends>().explain(index, entry.earliest, machine.number()) &&
+        excluded("archive times after a late message"))
+      continue;
     return violations_.report(
         now, "archive has a wrong time",
         fmt::format("{} says that entry {} was committed from {} to {}, but it was first applied "
