@@ -23,7 +23,7 @@ struct Piece {
   // later one.
   std::uint64_t haul = 0;
   Track track = Track::entries;
-  Term term;                 // the sender's
+  Term term;                 // the sender's, or 0 if this must not count as a heartbeat
   std::uint64_t offset = 0;  // of the first byte in all that the haul carries
   std::uint64_t rest = 0;    // bytes of its frame behind this piece; 0: the frame is complete
   std::string bytes;
@@ -32,7 +32,7 @@ struct Piece {
 struct PieceReply {
   std::uint64_t haul = 0;
   Track track = Track::entries;
-  Term term;                  // the sender's
+  Term term;                  // as in Piece
   std::uint64_t arrived = 0;  // everything before this offset
 };
 

@@ -78,3 +78,6 @@
 {"compacted_entries_read",
  "the leader reads the entries of a deferred AppendEntries after it has compacted them"},
 {"election_starts_late", "a follower waits several election timeouts before it campaigns"},
+{"former_leader_seems_alive",
+ "followers start no election while a former leader acknowledges the chunks of their requests",
+ "tests/sim/scenario/freight_drama_test.cc"},

@@ -171,6 +171,7 @@ class Consensus {
   void defer(raft::Effects& effects);
   void write_to_log(raft::Write write);
   Freight::Listener freight_listener();
+  [[nodiscard]] Term term_for_chunks() const;
   void alive(const NodeId& from, Term term);
   void send(raft::Message message);
   void fetch_and_send(raft::Message message);

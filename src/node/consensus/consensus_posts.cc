@@ -50,7 +50,15 @@ Freight::Listener Consensus::freight_listener() {
                      std::function<void()> unpacked) {
                 listener_.frame(track, std::move(portion), std::move(unpacked));
               },
-          .term = [this] { return core_.term(); }};
+          .term = [this] { return term_for_chunks(); }};
+}
+
+// A follower takes any chunk or acknowledgement of its leader, in that leader's term, for a
+// heartbeat. A leader that has stepped down or restarted is still in that term, so its followers
+// would start no election while they forward long requests to it.
+Term Consensus::term_for_chunks() const {
+  const bool may_have_led = !core_.leader() && core_.hard_state().vote == self_;
+  return may_have_led && !LOCKSTEP_BUG(former_leader_seems_alive) ? Term{} : core_.term();
 }
 
 void Consensus::send(raft::Message message) {

@@ -35,6 +35,25 @@ class FreightDrama : public MemberDrama {
     return world->leader() == leader && core(leader).term() == term;
   }
 
+  // The leader restarts before its followers miss it, while both keep forwarding long requests.
+  bool elects_under_long_requests() {
+    begin_slow();
+    const std::size_t old = *world->leader();
+    const Term term = core(old).term();
+    world->crash(old, {}, milliseconds(10));
+    for (int round = 0; round < 60; ++round) {
+      for (const std::size_t follower : {(old + 1) % 3, (old + 2) % 3}) {
+        const Task task{
+            .act = Act::write, .key = 1, .value = 7, .machine = follower, .bytes = 5'000};
+        world->clients().send(follower, make_request(task, 3, seconds(1), false), seconds(1),
+                              [](const Exchange&) {});
+      }
+      world->run_for(milliseconds(50));
+      if (world->leader() && core(*world->leader()).term() > term) return true;
+    }
+    return false;
+  }
+
   std::optional<Answer> answer_;
 };
 
@@ -56,6 +75,16 @@ TEST_F(FreightDrama, a_long_request_at_a_follower_deposes_nobody) {
   begin_slow();
   EXPECT_TRUE(is_written_in_one_term((*world->leader() + 1) % 3)) << world->progress_text();
   EXPECT_EQ(violation(), "");
+}
+
+TEST_F(FreightDrama, long_requests_to_a_former_leader_prevent_no_election) {
+  EXPECT_TRUE(elects_under_long_requests()) << world->progress_text();
+  EXPECT_EQ(violation(), "");
+}
+
+TEST_F(FreightDrama, a_former_leader_that_seems_alive_prevents_the_election) {
+  const BugOn bug(bug_named("former_leader_seems_alive"));
+  EXPECT_FALSE(elects_under_long_requests());
 }
 
 TEST_F(FreightDrama, long_entries_that_fill_the_backlog_have_no_short_write_refused) {
