@@ -1,6 +1,7 @@
 #include "sim/oracles/differential.h"
 
 #include <gtest/gtest.h>
+#include <sqlite3_shim.h>
 
 #include "api/json/json_request.h"
 #include "base/bugs.h"
@@ -62,6 +63,22 @@ std::string verdict_on_grammar(std::uint64_t seed) {
 TEST(Differential, the_whole_grammar_does_what_it_does_in_plain_sqlite) {
   for (std::uint64_t seed = 1; seed <= 4; ++seed)
     EXPECT_EQ(verdict_on_grammar(seed), "") << "seed " << seed;
+}
+
+std::string verdict_on_replaced_parent() {
+  Both both(true);
+  both.ask("execute", R"j([
+      "CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE, up UNIQUE REFERENCES t ON DELETE SET NULL)",
+      "INSERT INTO t VALUES(1, 1, NULL), (2, 2, 1)", "UPDATE OR REPLACE t SET v = 1 WHERE id = 2"])j");
+  return both.verdict();
+}
+
+TEST(Differential, finds_a_replace_that_corrupts_an_index) {
+  if (lockstep_sqlite3_has_internals == 0) GTEST_SKIP() << "needs SQLite's internals";
+  EXPECT_EQ(verdict_on_replaced_parent(), "");
+  switch_bug_on(bug_named("replace_corrupts_index"));
+  EXPECT_NE(verdict_on_replaced_parent(), "");
+  switch_bug_on(Bug::none);
 }
 
 TEST(Differential, total_changes_counts_the_rows_of_one_request) {

@@ -79,3 +79,5 @@
  "tests/sql/vectors/write_check_test.cc"},
 {"old_schema_kept", "a reader prepares and describes statements with the schema that it last saw"},
 {"stream_settings_leak", "the PRAGMAs of a stream stay set for the next user of the connection"},
+{"replace_corrupts_index", "a REPLACE runs without the shim's corrections, and corrupts an index",
+ "tests/sim/differential_test.cc"},

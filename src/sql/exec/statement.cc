@@ -5,6 +5,7 @@
 
 #include <utility>
 
+#include "base/bugs.h"
 #include "base/check.h"
 #include "base/instruments.h"
 #include "sql/limits/large_buffers.h"
@@ -166,7 +167,9 @@ bool Statement::is_explain() const {
 int Statement::step(lockstep_sqlite3_rowid_hook* hook) {
   const RunningScope running(*authorizer_, prepared_.statement);
   const RunningSql text(sqlite3_sql(prepared_.statement));
-  last_code_ = lockstep_sqlite3_step(prepared_.statement, hook);
+  last_code_ = LOCKSTEP_BUG(replace_corrupts_index) && hook == nullptr
+                   ? sqlite3_step(prepared_.statement)
+                   : lockstep_sqlite3_step(prepared_.statement, hook);
   rows_ += last_code_ == SQLITE_ROW ? 1 : 0;
   return last_code_;
 }

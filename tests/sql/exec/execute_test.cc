@@ -207,6 +207,20 @@ TEST(Execute, a_replace_with_an_oversized_row_leaves_rows_and_indexes_intact) {
   }
 }
 
+TEST(Execute, an_update_whose_replace_would_corrupt_an_index_fails) {
+  if (lockstep_sqlite3_has_internals == 0) GTEST_SKIP() << "needs SQLite's internals";
+  Rig rig({.foreign_keys = true});
+  rig.run({"CREATE TABLE t(id INTEGER PRIMARY KEY, v UNIQUE, up REFERENCES t ON DELETE SET NULL)",
+           "CREATE INDEX by_up ON t(up)",
+           "INSERT INTO t VALUES(1, 1, NULL), (2, 2, 1), (3, 3, NULL)"});
+  EXPECT_TRUE(rig.run({"UPDATE OR REPLACE t SET v = 1 WHERE id = 2"})
+                  .contains("REPLACE in t would corrupt index by_up"));
+  EXPECT_EQ(rig.query({"SELECT sum(v) + sum(up) AS n FROM t NOT INDEXED"}), "n [] 7");
+  rig.run({"UPDATE OR REPLACE t SET v = 1 WHERE id = 3"});
+  EXPECT_EQ(rig.query({"SELECT sum(v) + count(up) AS n FROM t NOT INDEXED"}), "n [] 3");
+  EXPECT_TRUE(rig.query({"PRAGMA integrity_check(t)"}).ends_with(" 'ok'"));
+}
+
 TEST(Execute, disallowed_pragmas_fail_the_whole_request) {
   Rig rig;
   for (const char* sql : {"PRAGMA journal_mode=DELETE", "pragma main.synchronous = 2",
