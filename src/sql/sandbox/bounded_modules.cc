@@ -171,6 +171,19 @@ int update_fts5(sqlite3_vtab* table, int count, sqlite3_value** arguments, sqlit
   return update(table, count, arguments, row);
 }
 
+// A connection caches the list of an FTS5 index's segments, and renews it only when it opens a
+// cursor or writes. PRAGMA integrity_check does neither, so it would report an intact index as
+// corrupt after another connection's write.
+int check_fts5(sqlite3_vtab* table, const char* schema, const char* name, int flags,
+               char** finding) {
+  const sqlite3_module& own = own_of(table);
+  sqlite3_vtab_cursor* cursor = nullptr;
+  if (const int code = own.xOpen(table, &cursor); code != SQLITE_OK) return code;
+  cursor->pVtab = table;
+  own.xClose(cursor);
+  return own.xIntegrity(table, schema, name, flags, finding);
+}
+
 // Each word goes through each stemmer that stands before another, and into the index of each prefix
 // (of which FTS5 itself allows no more).
 bool multiplies_work(const char* argument) {
@@ -226,6 +239,7 @@ bool bound_module(sqlite3* db) {
       module.module.xUpdate =
           std::string_view(kBoundedModules[kWhich]) == "fts5" ? &update_fts5 : &update;
     }
+    if (std::string_view(kBoundedModules[kWhich]) == "fts5") module.module.xIntegrity = &check_fts5;
     if (module.module.xFindFunction != nullptr) module.module.xFindFunction = &find_function;
     return true;
   }();

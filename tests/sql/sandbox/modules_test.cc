@@ -71,6 +71,17 @@ TEST(Modules, readers_see_fts5_settings_that_change_after_the_index_was_emptied)
   }
 }
 
+TEST(Modules, an_integrity_check_sees_the_current_fts5_index) {
+  if (lockstep_sqlite3_has_internals == 0) GTEST_SKIP() << "needs a SQLite that is compiled in";
+  Rig rig;
+  rig.run({"CREATE VIRTUAL TABLE f USING fts5(a)", "INSERT INTO f VALUES('x')"});
+  EXPECT_EQ(rig.query({"SELECT rowid FROM f('x')"}), "rowid [integer] 1");
+  for (const char* check : {"PRAGMA integrity_check", "PRAGMA quick_check(f)"}) {
+    rig.run({"INSERT INTO f VALUES('y')"});
+    EXPECT_TRUE(rig.query({check}).ends_with(" 'ok'")) << check;
+  }
+}
+
 TEST(Modules, an_fts5_index_can_be_emptied_without_its_content_table) {
   Rig rig;
   rig.run({"CREATE VIRTUAL TABLE f USING fts5(a, content=gone)",
