@@ -350,7 +350,9 @@ void StepServer::on_hold_ended(Guest& guest, const Result<Answer>& answer) {
   if (guest.failure) return reply(guest, failed_step(*guest.failure));
   if (answer && guest.running->wait && !guest.running->has_started && guest.transaction)
     return add_row_waiter(guest);
-  if (hold.is_given_up && !guest.running->has_started && guest.transaction && term_)
+  // If the owner has sent the step again, running this one would only make the next retry stop it.
+  const bool is_awaited = guest.running->step.number == guest.last_step;
+  if (hold.is_given_up && is_awaited && !guest.running->has_started && guest.transaction && term_)
     return queue(guest, false);
   reply(guest, step_to_retry(answer ? "the leader has changed" : answer.error().text));
 }

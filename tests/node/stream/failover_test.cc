@@ -204,6 +204,27 @@ TEST_F(Failover, a_retry_that_meets_its_running_step_never_commits_half_a_transa
   EXPECT_EQ(values(), "short,b+");
 }
 
+// A step that its owner has given up must not take the writer, because stopping it drops the
+// objects.
+TEST_F(Failover, a_retry_of_a_waiting_step_keeps_the_temp_objects) {
+  Swarm swarm = with_small_entries();
+  swarm.tunables["step_timeout"] = Duration(milliseconds(100)).count();
+  begin_at_follower({}, swarm);
+  const std::size_t follower = owner_.value();
+  const auto id = open();
+  ASSERT_EQ(run(id, "CREATE TEMP TABLE n AS SELECT 7 AS x"), "ok");
+  owner_ = leader_;
+  const auto holder = open();
+  ASSERT_EQ(run_all(holder, {"BEGIN EXCLUSIVE", kInsert}), "ok | 3");
+  owner_ = follower;
+  const Pending waiting = start(id, {"BEGIN EXCLUSIVE", "SELECT x FROM n"});
+  world->run_for(milliseconds(500));
+  ASSERT_EQ(*waiting, std::nullopt);
+  owner_ = leader_;
+  EXPECT_EQ(run(holder, "COMMIT"), "ok");
+  EXPECT_EQ(wait(waiting), "ok | 7");
+}
+
 TEST_F(Failover, a_stopping_leader_waits_for_the_commit_of_a_large_transaction) {
   begin_at_follower({.recorded_bytes_max = 10});
   const auto id = open();
