@@ -134,6 +134,10 @@ class StatisticsDrill {
   }
   bool expect_success(const std::optional<api::Response>& response) {
     if (has_succeeded(response)) return true;
+    if (response && response->status == 503 &&
+        world_.trace().causes().has_lasted(CauseKind::short_log, {via_}, began_) &&
+        excluded("drills whose node installs a snapshot"))
+      return false;
     world_.violations().report(
         world_.now(), "healthy request failed",
         "a request of the statistics drill got " + (response ? response->body : "no response"));
@@ -233,6 +237,7 @@ class StatisticsDrill {
   const std::size_t via_;  // The node that gets the requests.
   const std::uint64_t starts_;
   const std::size_t leaders_;
+  const TimePoint began_ = world_.now();
   std::uint64_t rows_ = 0;
 };
 

@@ -149,7 +149,7 @@ class UndoDrill : public Drill {
     std::optional<api::Response> response = world_.ask(node, request);
     has_ended_ = response && response->status == 503 &&
                  world_.trace().causes().has_lasted(CauseKind::short_log, {node}, round_began_) &&
-                 excluded("undo drills whose node installs a snapshot");
+                 excluded("drills whose node installs a snapshot");
     return response;
   }
 
