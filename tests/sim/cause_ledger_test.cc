@@ -114,6 +114,23 @@ TEST_F(CountedLimits, a_small_limit_explains_an_error_only_if_the_clients_have_r
   EXPECT_FALSE(limits.explains(kRefusal, world->now()));
 }
 
+TEST_F(CountedLimits, a_write_may_wait_only_for_the_readers_of_a_nearly_full_wal) {
+  constexpr std::string_view kTimeout = "the leader could not start the write for 1s";
+  for (const bool is_small : {false, true}) {
+    Swarm swarm = calm_swarm();
+    swarm.node.wal_bytes_max = is_small ? 16U << 10U : 16U << 20U;
+    begin(swarm, 1);
+    world->run_for(seconds(20));
+    auto& limits = world->part<LimitWatch>();
+    for (std::size_t i = 0; i < world->size(); ++i) limits.after_step(world->machine(i));
+    limits.arrive(http_request("POST", "/db/execute", R"(["DELETE FROM kv"])"), {});
+    EXPECT_FALSE(limits.may_have_paused_write(kTimeout, world->now()));
+    limits.arrive(http_request("POST", "/db/query", R"(["SELECT 1"])"), {});
+    EXPECT_EQ(limits.may_have_paused_write(kTimeout, world->now()), is_small);
+    EXPECT_FALSE(limits.may_have_paused_write("leader not found", world->now()));
+  }
+}
+
 TEST(Allowances, a_call_at_run_time_counts_as_a_use) {
   const auto names = exclusion_names();
   const auto row = std::ranges::find(names, "damaged archives") - names.begin();

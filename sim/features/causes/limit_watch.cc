@@ -36,6 +36,13 @@ constexpr auto kLimitOfPhrase = std::to_array<std::pair<std::string_view, Limit>
 // The owner may have forgotten why it has closed a stream.
 constexpr std::array kLimitsThatCloseStreams = {Limit::streams, Limit::temp_streams};
 
+constexpr auto kHranaPaths = std::to_array<std::string_view>(
+    {"/", "/v1/execute", "/v1/batch", "/v2/pipeline", "/v3/pipeline", "/v3/cursor"});
+// A request with this header continues a stream that its receiver already has.
+constexpr std::string_view kStreamOwnerHeader = "lockstep-for-owner";
+// The manual's bound on the wait for readers, once the WAL has three quarters of its limit.
+constexpr Duration kWalPauseMax = seconds(3);
+
 constexpr Duration kExpiryInterval = milliseconds(100);
 // A healthy cluster has finished or dropped the work of a failed request within this time.
 constexpr Duration kFailedRequestLife = seconds(2);
@@ -64,7 +71,18 @@ std::int64_t stored_sql_bytes_in(std::string_view body) {
   return texts == 0 ? 0 : std::ssize(body) + (texts * kStoredTextBytes);
 }
 
+bool opens_stream(const wire::Forward& forward) {
+  return is_hrana_request(forward.method, forward.target) &&
+         std::ranges::none_of(forward.headers,
+                              [](const auto& each) { return each.first == kStreamOwnerHeader; });
+}
+
 }  // namespace
+
+bool is_hrana_request(std::string_view method, std::string_view target) {
+  return method == "POST" &&
+         std::ranges::count(kHranaPaths, target.substr(0, target.find('?'))) > 0;
+}
 
 bool is_queued_write(std::string_view target) {
   return target.contains("?queue") || target.contains("&queue");
@@ -83,8 +101,11 @@ LimitWatch::LimitWatch(World& world)
       stored_sql_bytes_max_(varied_limit(world.swarm(), "hrana_all_stored_bytes_max")) {
   world.on_sent.listen([this](const Machine& machine, const wire::Frame& frame, Promise) {
     const auto* const forward = std::get_if<wire::Forward>(&frame.body);
-    if (forward != nullptr && forward->target == "/db/queue")
-      send_batch(machine.number(), forward->body);
+    if (forward == nullptr) return;
+    if (forward->target == "/db/queue") send_batch(machine.number(), forward->body);
+    // After a change of leader the node serves the request again, and the first stream stays open.
+    if (opens_stream(*forward))
+      hold(++last_id_, {.use = {.streams = 1, .transactions = 1}, .since = world_.now()});
   });
 }
 
@@ -152,14 +173,21 @@ void LimitWatch::respond(RequestId id, const Received& received) {
   hold(hash64(received.baton), rest);
 }
 
-void LimitWatch::after_step(const Machine& machine) {
+void LimitWatch::note_wal(const Machine& machine, bool is_long, NodeSet& nodes) {
   // A node learns that a checkpoint has shortened the file only when that job is done.
-  if (machine.disk().size_of("db.sqlite-wal") >= world_.node_limits().wal_bytes_max) {
-    long_wals_.set(machine.number());
-  } else if (long_wals_.test(machine.number()) && !machine.waits_for_disk()) {
+  if (is_long) {
+    nodes.set(machine.number());
+  } else if (nodes.test(machine.number()) && !machine.waits_for_disk()) {
     compare();
-    long_wals_.reset(machine.number());
+    nodes.reset(machine.number());
   }
+}
+
+void LimitWatch::after_step(const Machine& machine) {
+  const std::uint64_t wal_bytes = machine.disk().size_of("db.sqlite-wal");
+  const std::uint64_t limit = world_.node_limits().wal_bytes_max;
+  note_wal(machine, wal_bytes >= limit, long_wals_);
+  note_wal(machine, wal_bytes >= limit - (limit / 4), nearly_full_wals_);
   if (world_.now() < next_expiry_) return;
   next_expiry_ = world_.now() + kExpiryInterval;
   expire();
@@ -263,6 +291,9 @@ void LimitWatch::compare() {
   check(Limit::queued_bytes, total_.queued_requests > 1 ? total_.queued_bytes : 0,
         swarm.write_queue.bytes_max);
   check(Limit::wal_bytes, long_wals_.any() ? 1 : 0, 0);
+  // The write itself is one of these, and a reader must be another.
+  check(Limit::wal_pause_bytes, nearly_full_wals_.any() ? total_.requests + total_.transactions : 0,
+        1);
   check(Limit::streams, total_.streams, limits.streams.streams_max);
   check(Limit::read_transactions, total_.transactions, limits.streams.snapshots_max);
   check(Limit::temp_streams, total_.streams, limits.streams.connections_max);
@@ -273,6 +304,13 @@ void LimitWatch::compare() {
 bool LimitWatch::was_reached(Limit limit, TimePoint time) const {
   const std::optional<TimePoint>& reached_at = reached_at_.at(static_cast<std::size_t>(limit));
   return reached_at && *reached_at >= time;
+}
+
+bool LimitWatch::may_have_paused_write(std::string_view message, TimePoint time) {
+  compare();
+  return message.contains("could not start the write") &&
+         world_.swarm().node.apply_timeout <= kWalPauseMax &&
+         was_reached(Limit::wal_pause_bytes, time);
 }
 
 bool LimitWatch::explains(std::string_view message, TimePoint time) {

@@ -26,6 +26,7 @@ class Machine;
 class World;
 
 [[nodiscard]] bool is_queued_write(std::string_view target);
+[[nodiscard]] bool is_hrana_request(std::string_view method, std::string_view target);
 
 class LimitWatch {
  public:
@@ -36,6 +37,7 @@ class LimitWatch {
     queued_requests,
     queued_bytes,
     wal_bytes,
+    wal_pause_bytes,
     streams,
     read_transactions,
     temp_streams,
@@ -65,6 +67,9 @@ class LimitWatch {
 
   // Whether the limit that the message of an error names has been reached at `time` or later.
   [[nodiscard]] bool explains(std::string_view message, TimePoint time);
+  // Whether the message says that a write has timed out in the queue, and the node may have paused
+  // its writes for that long, at `time` or later, so that its WAL can restart.
+  [[nodiscard]] bool may_have_paused_write(std::string_view message, TimePoint time);
   // The transactions that may be open. Each Hrana request in progress may have one.
   [[nodiscard]] std::int64_t transactions() const { return total_.transactions; }
 
@@ -94,6 +99,7 @@ class LimitWatch {
   static constexpr std::size_t kLimits = static_cast<std::size_t>(Limit::count_);
 
   void send_batch(std::size_t node, std::string_view command);
+  void note_wal(const Machine& machine, bool is_long, NodeSet& nodes);
   void hold(std::uint64_t id, Holding holding);
   std::optional<Holding> release(std::uint64_t id);
   void release_if(const std::function<bool(const Holding&)>& condition);
@@ -110,6 +116,7 @@ class LimitWatch {
   Use overdue_;  // Of failed requests that are no longer in holdings_.
   Use total_;    // Of holdings_ and overdue_.
   NodeSet long_wals_;
+  NodeSet nearly_full_wals_;
   RequestId last_id_ = 0;
   std::int64_t keys_ = 0;
   const std::int64_t forwarded_requests_max_;

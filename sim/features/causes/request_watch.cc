@@ -15,8 +15,6 @@
 namespace lockstep::sim {
 namespace {
 
-constexpr auto kHranaPaths = std::to_array<std::string_view>(
-    {"/", "/v1/execute", "/v1/batch", "/v2/pipeline", "/v3/pipeline", "/v3/cursor"});
 constexpr std::string_view kBatonOpening = R"("baton":")";
 // This bounds the memory of a soak test. No client waits as long with a baton or a retry.
 constexpr Duration kPastKept = std::chrono::minutes(10);
@@ -78,7 +76,7 @@ RequestWatch::RequestWatch(World& world)
 
 ClientLink::Witness RequestWatch::arrive(std::size_t node, const api::Request& request) {
   const std::string_view path = path_of_target(request.target);
-  const bool is_hrana = request.method == "POST" && std::ranges::count(kHranaPaths, path) > 0;
+  const bool is_hrana = is_hrana_request(request.method, request.target);
   if (!is_hrana && path != "/db/execute" && path != "/db/query" && path != "/db/request")
     return watch_operator(node, request);
   forget_old_uses();
@@ -201,6 +199,8 @@ void RequestWatch::judge(const Arrival& arrival, ErrorKind kind, std::string_vie
                                 world_.raft_oracle().committed().size() > arrival.committed};
   if (const auto cause = cause_in_timeouts(world_.swarm(), message, wait))
     arrival.stream->causes[*cause] = now;
+  if (limits_.may_have_paused_write(message, arrival.time))
+    arrival.stream->causes[CauseKind::short_timeout] = now;
   if (limits_.explains(message, error.since)) arrival.stream->causes[CauseKind::small_limit] = now;
   // To the node, another user's baton is one that the client has made up.
   if (arrival.may_be_other_user && message.contains("another user's"))
