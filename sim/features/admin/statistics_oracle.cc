@@ -14,6 +14,7 @@
 #include "base/instruments.h"
 #include "base/text/json_string.h"
 #include "sim/features/admin/probe.h"
+#include "sim/machine/cause_ledger.h"
 #include "sql/statistics/statistics.h"
 
 namespace lockstep::sim {
