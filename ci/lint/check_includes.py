@@ -21,10 +21,14 @@ def git(*arguments: str) -> list[str]:
     return subprocess.check_output(["git", *arguments], cwd=ROOT, text=True).splitlines()
 
 
-def changed_sources() -> list[str]:
-    """Returns source files, uncommitted and newest changes first. A header stands for its .cc."""
-    names = (git("ls-files", "--others", "--exclude-standard") + git("diff", "--name-only", "HEAD")
-             + git("log", "--max-count=200", "--format=", "--name-only"))
+def recent_files() -> list[str]:
+    """Returns changed files, uncommitted and newest changes first."""
+    return (git("ls-files", "--others", "--exclude-standard") + git("diff", "--name-only", "HEAD")
+            + git("log", "--max-count=200", "--format=", "--name-only"))
+
+
+def sources_among(names: list[str]) -> list[str]:
+    """Returns the absolute paths of the C++ files. A header stands for its .cc."""
     return list(dict.fromkeys(str((ROOT / name).with_suffix(".cc"))
                               for name in names if name.endswith((".cc", ".h"))))
 
@@ -40,15 +44,18 @@ def parses(entry: dict[str, str]) -> bool:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--count", type=int, default=60, help="how many files (default 60)")
-    count = parser.parse_args().count
+    parser.add_argument("--changed", nargs="+", metavar="FILE",
+                        help="parse only the C++ files among these")
+    options = parser.parse_args()
     subprocess.run(["cmake", "--preset", "clang", "-Wno-dev"], cwd=ROOT, check=True,
                    stdout=subprocess.DEVNULL)
     entries = {entry["file"]: entry for entry in json.loads(DATABASE.read_text())}
-    chosen = [entries[file] for file in changed_sources() if file in entries][:count]
+    sources = sources_among(options.changed or recent_files())
+    chosen = [entries[file] for file in sources if file in entries][:options.count]
     with ThreadPoolExecutor(os.cpu_count()) as pool:
         failures = list(pool.map(parses, chosen)).count(False)
     print(f"check_includes: {failures} of {len(chosen)} files do not compile alone")
-    return 1 if failures or not chosen else 0
+    return 1 if failures or not (chosen or options.changed) else 0
 
 
 if __name__ == "__main__":
