@@ -18,6 +18,8 @@
 #include "sim/machine/util/excluded.h"
 #include "sim/machine/util/exclusion_counts.h"
 #include "tests/sim/support/drama.h"
+#include "wire/forward.h"
+#include "wire/frames.h"
 
 namespace lockstep::sim {
 namespace THIS_FILE {
@@ -112,6 +114,33 @@ TEST_F(CountedLimits, a_small_limit_explains_an_error_only_if_the_clients_have_r
   EXPECT_TRUE(limits.explains(kRefusal, began));
   EXPECT_FALSE(limits.explains("too many writes are waiting", began));
   EXPECT_FALSE(limits.explains(kRefusal, world->now()));
+}
+
+TEST_F(CountedLimits, a_forwarded_request_counts_as_a_stream_only_if_it_opens_one) {
+  constexpr std::string_view kRefusal = "all 2 streams are in use";
+  Swarm swarm = calm_swarm();
+  swarm.node.streams.streams_max = 2;
+  begin(swarm, 1);
+  world->run_for(seconds(20));
+  auto& limits = world->part<LimitWatch>();
+  const auto is_explained_after = [&](const wire::Forward& forward) {
+    wire::Frame frame;
+    frame.body = forward;
+    world->on_sent.emit(world->machine(0), frame, {});
+    return limits.explains(kRefusal, world->now());
+  };
+  wire::Forward opening;
+  opening.method = "POST";
+  opening.target = "/v3/pipeline";
+  wire::Forward continuing = opening;
+  continuing.headers = {{"lockstep-for-owner", "1"}};
+  wire::Forward without_stream = opening;
+  without_stream.target = "/db/execute";
+  EXPECT_FALSE(is_explained_after(opening));
+  EXPECT_FALSE(is_explained_after(opening));
+  EXPECT_FALSE(is_explained_after(continuing));
+  EXPECT_FALSE(is_explained_after(without_stream));
+  EXPECT_TRUE(is_explained_after(opening));
 }
 
 TEST_F(CountedLimits, a_write_may_wait_only_for_the_readers_of_a_nearly_full_wal) {
