@@ -147,11 +147,11 @@ bool misplaced_batch_hides_log_end(Machine& machine) {
     // Replay skips another copy of n that has replaced n - 1.
     const bool is_skipped =
         i > 0 && batches[i - 1].header.number + 2 == n && are_adjacent(batches[i - 1], each);
-    if (each.header.number == n && !is_skipped) return false;
-    if (each.header.number + 1 == n &&
-        storage::body_is_intact(each.header,
-                                readable_bytes(machine.disk(), each.file).substr(each.offset)))
-      return false;
+    if (each.header.number != n && each.header.number + 1 != n) continue;
+    // stored_batches() also lists the batches in blocks that cannot be read.
+    const std::string bytes = readable_bytes(machine.disk(), each.file).substr(each.offset);
+    if (each.header.number == n && !is_skipped && storage::decode_batch_header(bytes)) return false;
+    if (each.header.number + 1 == n && storage::body_is_intact(each.header, bytes)) return false;
   }
   return true;
 }

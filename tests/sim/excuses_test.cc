@@ -181,7 +181,8 @@ class MisplacedBatch : public Excuses {
     ASSERT_TRUE(disk.misplace(file, from_end(2), from_end(1)));
     ASSERT_TRUE(disk.misplace(file, from_end(2), from_end(3)));
     if (damages_original) disk.flip_bit(file, from_end(2) + 10, 0);
-    if (damages_end_mark) disk.flip_bit(file, from_end(0) + storage::kBlockBytes + 10, 0);
+    const std::uint64_t end_mark = from_end(0) + storage::batch_bytes(log.back().header);
+    if (damages_end_mark) disk.flip_bit(file, end_mark + 10, 0);
   }
   std::string violation_of_refusal() {
     world->reopened(world->machine(2), fail(Errc::corrupt, "refused"));
@@ -193,7 +194,19 @@ TEST_F(MisplacedBatch, that_hides_the_end_of_the_log_lets_the_node_refuse_to_sta
   damage_log(true, true);
   world->start_machine(2);
   EXPECT_EQ(violation(), "");
-  EXPECT_TRUE(stored_batches(world->machine(2).disk()).empty()) << "the disk must be replaced";
+  EXPECT_TRUE(world->machine(2).disk().names().empty()) << "the disk must be replaced";
+  EXPECT_TRUE(converge(*world, seconds(60))) << violation();
+}
+
+TEST_F(MisplacedBatch, also_hides_the_end_of_the_log_if_its_original_is_unreadable) {
+  damage_log(false, true);
+  SimDisk& disk = world->machine(2).disk();
+  const std::vector<StoredBatch> log = stored_batches(disk);
+  const StoredBatch& original = log[log.size() - 3];
+  disk.spoil(original.file, original.offset);
+  world->start_machine(2);
+  EXPECT_EQ(violation(), "");
+  EXPECT_TRUE(world->machine(2).disk().names().empty()) << "the disk must be replaced";
   EXPECT_TRUE(converge(*world, seconds(60))) << violation();
 }
 
