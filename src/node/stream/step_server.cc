@@ -130,6 +130,7 @@ std::optional<StepReply> StepServer::admit(Guest& guest, Step& step, bool may_wr
   guest.last_step = step.number;
   if (guest.running) {
     // The owner has given up waiting for that step.
+    if (guest.holds_writer() && guest.transaction) guest.transaction->cause = cause_after_retry();
     give_up_writer(guest);
     return step_to_retry("the stream's previous statement is still running");
   }
@@ -181,7 +182,7 @@ void StepServer::adopt(Guest& guest, Step& step) {
   guest.recorded_step = step.continues;
   Transaction& transaction = guest.transaction.emplace(std::move(adopted));
   if (step.continues != 0) {
-    transaction.cause = is_concurrent() ? Cause::other_write : Cause::fault;
+    transaction.cause = cause_after_retry();
     transaction.since = env_.clock.now() - milliseconds(std::min(step.age_ms, kStepAgeMsMax));
   }
   for (const sql::RecordedStatement& statement : transaction.record.statements) {

@@ -149,6 +149,7 @@ class StepServer {
   [[nodiscard]] std::uint64_t concurrent_cost_left(const Transaction& transaction) const;
   [[nodiscard]] std::optional<sql::Suspension> suspension_for(const Guest& guest) const;
   void yield_if_wanted(Guest& guest);
+  [[nodiscard]] Cause cause_after_retry() const;
   void suspend(Guest& guest, Cause cause);
   void note_suspension(Guest& guest, Cause cause);
   void give_up_writer(Guest& guest);

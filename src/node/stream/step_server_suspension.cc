@@ -118,6 +118,12 @@ void StepServer::yield_if_wanted(Guest& guest) {
     suspend(guest, Cause::other_write);
 }
 
+// Why a transaction is repeated if its owner has sent a step again. In concurrent mode, other
+// writes could have run without that fault too.
+StepServer::Cause StepServer::cause_after_retry() const {
+  return is_concurrent() ? Cause::other_write : Cause::fault;
+}
+
 void StepServer::suspend(Guest& guest, Cause cause) {
   note_suspension(guest, cause);
   give_up_writer(guest);

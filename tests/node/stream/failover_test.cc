@@ -204,6 +204,22 @@ TEST_F(Failover, a_retry_that_meets_its_running_step_never_commits_half_a_transa
   EXPECT_EQ(values(), "short,b+");
 }
 
+// The waiting write runs between the stopped step and its retry. A conflict would tell the client
+// to use BEGIN IMMEDIATE, which it has done.
+TEST_F(Failover, a_retry_that_costs_the_writer_is_no_conflict_at_the_first_write) {
+  Swarm swarm = with_small_entries();
+  swarm.tunables["step_timeout"] = Duration(milliseconds(40)).count();
+  begin_at_follower({}, swarm);
+  const auto id = open();
+  ASSERT_EQ(run_all(id, {"BEGIN IMMEDIATE", "SELECT v FROM t"}), "ok | a,b");
+  const Reply waiting = send(leader_, "UPDATE t SET v = 'other' WHERE k = 1");
+  world->run_for(milliseconds(20));
+  world->pause(leader_, milliseconds(150));
+  EXPECT_EQ(run(id, "UPDATE t SET v = v || '+' WHERE k = 2"), "aborted");
+  EXPECT_EQ(outcome(waiting), "ok");
+  EXPECT_EQ(values(), "other,b");
+}
+
 // A step that its owner has given up must not take the writer, because stopping it drops the
 // objects.
 TEST_F(Failover, a_retry_of_a_waiting_step_keeps_the_temp_objects) {
