@@ -177,6 +177,7 @@ void Applications::send_statement(Application& application) {
          .request = pipeline_of(application.baton, {statement.sql}, closes),
          .writes = true,
          .is_in_transaction = true,
+         .commits = commits,
          .is_judged = application.is_judged,
          .locked_keys = has_keys ? application.locked_keys : std::nullopt,
          .leaders_before = has_keys ? std::optional(leaders) : std::nullopt},

@@ -34,15 +34,26 @@ void ServiceOracle::start(TimePoint until) {
   leader_ = world_.leader().value();
   term_ = world_.machine(leader_).node().core().term();
   if (world_.swarm().disturbed == Disturbed::follower) victim_ = disturbed_follower(world_.swarm());
-  // A checkpoint can shrink the reported size at once, while the drain goes on until the WAL
-  // restarts. So the size is watched at every step.
-  world_.on_step.listen([this](const Machine& machine) {
-    if (is_healthy(machine.number()) &&
-        machine.node().wal_bytes() >= world_.swarm().node.wal_bytes_max / 2)
-      may_drain_until_ = world_.now() + kWalDrainLimit;
-  });
+  world_.on_step.listen([this](const Machine& machine) { watch_step(machine); });
   tick();
   if (has_balancer()) balancer_.start([this] { return is_ticking_; });
+}
+
+// A checkpoint can shrink the reported size at once, while the drain goes on until the WAL
+// restarts. So the size is watched at every step.
+void ServiceOracle::watch_step(const Machine& machine) {
+  const node::Node& node = machine.node();
+  const std::uint64_t wal_bytes = node.wal_bytes();
+  if (is_healthy(machine.number()) && wal_bytes >= world_.swarm().node.wal_bytes_max / 2)
+    may_drain_until_ = world_.now() + kWalDrainLimit;
+  const raft::Core& core = node.core();
+  late_commits_.observe(
+      world_.now(),
+      {.machine = machine.number(),
+       .leads_in = core.role() == raft::Role::leader ? std::optional(core.term()) : std::nullopt,
+       .last = core.last_index(),
+       .applied = node.applied(),
+       .wal_bytes = wal_bytes});
 }
 
 std::size_t ServiceOracle::draw_healthy(Rng& rng) {
@@ -85,13 +96,18 @@ void ServiceOracle::finish(std::uint64_t id, const Exchange& exchange) {
                         (call.failover && call.probe.has_large_result) ||
                         (call.probe.locked_keys &&
                          has_lost_keys_for_a_cause(world_, *call.probe.locked_keys, response.body));
+  // Other writes have run before a COMMIT whose node could not send it again in time.
+  const bool has_come_late = call.probe.commits &&
+                             response.body.contains("has changed what it had seen") &&
+                             late_commits_.has_missed_takeover(call.machine, call.sent) &&
+                             excluded("commits that miss a takeover during a WAL drain");
   // A healthy node may fail a request after a long time without a leader, or if its result is
   // large. A locking transaction that has generated keys may conflict if its client stalled in a
   // rolling restart, if an insert before it was lost, or if it had skipped reserved keys. In
   // concurrent mode, so may any transaction with keys if the leader changed twice between two of
   // its responses.
-  const bool is_judged =
-      call.probe.is_judged && !(may_fail && excluded("documented failures in a failover"));
+  const bool is_judged = call.probe.is_judged && !has_come_late &&
+                         !(may_fail && excluded("documented failures in a failover"));
   if (call.probe.is_judged) {
     world_.violations().judged(blockers_.has_transaction(call.blockers) ? kBlocked : kDelayed);
     judge_delay(call);

@@ -16,6 +16,7 @@
 #include "base/rng.h"
 #include "sim/features/service/balancer.h"
 #include "sim/features/service/blockers.h"
+#include "sim/features/service/late_commits.h"
 #include "sim/features/service/lost_keys.h"
 #include "sim/world/world.h"
 
@@ -29,6 +30,7 @@ struct ProbeRequest {
   Duration own_time{};            // What it takes by its nature, such as the pause of its client.
   bool has_large_result = false;  // The manual lets it fail if the leader is lost.
   bool is_in_transaction = false;
+  bool commits = false;   // It is the COMMIT of a transaction of several requests.
   bool is_judged = true;  // False if its stream has been served by a node with a fault.
   std::optional<LockedKeys> locked_keys = {};
   // If its transaction has generated a key: the number of leaders up to its previous response.
@@ -46,7 +48,11 @@ class ServiceOracle {
   using Done = std::function<void(const ProbeResult&)>;
 
   // `world` outlives it.
-  explicit ServiceOracle(World& world) : world_(world), balancer_(world), blockers_(world) {}
+  explicit ServiceOracle(World& world)
+      : world_(world),
+        balancer_(world),
+        blockers_(world),
+        late_commits_(world.swarm().node.raft.election_timeout, world.swarm().node.wal_bytes_max) {}
 
   // Watches until `until`, and until all requests are over. Precondition: there is a leader.
   void start(TimePoint until);
@@ -89,6 +95,7 @@ class ServiceOracle {
     std::optional<std::size_t> successor = {};
   };
   void finish(std::uint64_t id, const Exchange& exchange);
+  void watch_step(const Machine& machine);
   void reset_lost_connections();
   void tick();
   void look();
@@ -104,6 +111,7 @@ class ServiceOracle {
   World& world_;
   Balancer balancer_;
   Blockers blockers_;
+  LateCommits late_commits_;
   TimePoint until_{};
   TimePoint may_drain_until_{};
   std::size_t leader_ = 0;
