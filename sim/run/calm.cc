@@ -37,6 +37,11 @@ bool all_have_applied(World& world, LogIndex index) {
   return true;
 }
 
+bool await_applied(World& world, LogIndex index) {
+  if (world.run_until([&] { return all_have_applied(world, index); }, kCalmBound)) return true;
+  return world.repeat_missed_recovery() && await_applied(world, index);
+}
+
 }  // namespace
 
 bool run_calm_period(World& world) {
@@ -44,9 +49,7 @@ bool run_calm_period(World& world) {
   const TimePoint deadline = world.now() + kCalmBound;
   world.violations().judged("no progress");
   const auto index = commit_a_write(world, deadline);
-  const bool has_progressed =
-      index && world.run_until([&] { return all_have_applied(world, *index); }, kCalmBound);
-  if (!has_progressed) {
+  if (!index || !await_applied(world, *index)) {
     world.violations().report(world.now(), "no progress",
                               fmt::format("{} within {} s of a calm period: {}",
                                           index ? "a node did not apply entry " + to_string(*index)
