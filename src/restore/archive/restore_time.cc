@@ -56,8 +56,11 @@ std::vector<const node::ObjectName*> suspects_of(const node::ArchiveHistory& his
     const bool is_neighbour = i + kNeighbours >= here && i < here + kNeighbours;
     if (crosses || follows_gap || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
   }
-  std::ranges::sort(suspects, {}, [time](const node::ObjectName* log) {
-    return std::tuple(distance_ms(log->time, time), log->first, log->last);
+  // The range of doubt begins no later than in the first late object, however distant its time is.
+  const auto late = std::ranges::find_if(logs, [time](const auto& log) { return log.time > time; });
+  const node::ObjectName* const first_late = late == logs.end() ? nullptr : &*late;
+  std::ranges::sort(suspects, {}, [time, first_late](const node::ObjectName* log) {
+    return std::tuple(log != first_late, distance_ms(log->time, time), log->first, log->last);
   });
   suspects.resize(std::min(suspects.size(), kSuspectsMax));
   return suspects;
