@@ -28,12 +28,7 @@ class Program:
     source: str  # In GALLERY: a script, or the folder of a Go module.
     advice: str  # A part of the advice that its bug must get.
     flags: tuple[str, ...] = ()
-    advice_without_faults: str = ""  # Replaces `advice` if the shrunk failure needs no fault.
     uses_real_time: bool = False  # Its requests depend on a lease or timeout on the real clock.
-
-    def expected_advice(self, failure: Any) -> str:
-        has_faults = "--faults none" not in failure["replay"]
-        return self.advice if has_faults else self.advice_without_faults or self.advice
 
     def command(self, scratch: Path) -> list[str]:
         """Returns the command line, after building the program in `scratch` if it needs that."""
@@ -58,11 +53,8 @@ PROGRAMS = [
             ("--test-retries",)),
     Program("expired_lease.py", "stood still",
             ("--faults", "all,pause_client", "--pause-limit", "0")),
-    # This lease runs on the real clock. On a busy machine, it also expires while the holder's write
-    # waits for its turn behind the other client's polls, and shrinking then removes the pause.
     Program("local_lease.py", "stood still",
-            ("--faults", "all,pause_client", "--pause-limit", "600ms"),
-            advice_without_faults="make the write conditional", uses_real_time=True),
+            ("--faults", "all,pause_client", "--pause-limit", "600ms"), uses_real_time=True),
     Program("late_attempt.py", "after its client had given up",
             ("--faults", "all,delay_request,delay_response"), uses_real_time=True),
     Program("interrupted_job.py", "The application was killed",
