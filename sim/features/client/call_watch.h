@@ -31,6 +31,8 @@ class CallWatch {
   [[nodiscard]] RepeatOracle& repeats() { return repeats_; }
   [[nodiscard]] const ThreadCauses& causes() const { return causes_; }
   [[nodiscard]] TimePoint call_began() const { return call_.began; }
+  // When the last request before this call was sent that ran statements without an error.
+  [[nodiscard]] TimePoint earlier_success() const { return call_.earlier_success; }
   // Whether a request has failed or was interrupted since then, or the cluster was replaced.
   [[nodiscard]] bool has_trouble_since(TimePoint time) const;
   // Whether a connection may have lost state that it still had at `seen`. `text` is for a report.

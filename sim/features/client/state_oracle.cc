@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 
@@ -52,10 +53,11 @@ void StateOracle::judge_loss(const client::Outcome& outcome) {
     if (!outcome.message.contains(fmt::format("the value of {}()", client::kCounterNames.at(i))))
       continue;
     seen = counters_seen_.at(i);
-    // It is refused only once for each loss.
+    // It is refused only once for each loss. A refusal sends no request, so the stream may have
+    // been lost again at any time since its last success.
     if (i != kTotalCounter) continue;
     total_offset_.reset();
-    counters_seen_[kTotalCounter] = watch_.call_began();
+    counters_seen_[kTotalCounter] = std::max(seen, watch_.earlier_success());
   }
   constexpr Rule kRule{"transaction error without a cause"};
   world_.violations().judged(kRule);
