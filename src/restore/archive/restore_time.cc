@@ -4,7 +4,7 @@
 
 #include <algorithm>
 #include <chrono>
-#include <tuple>
+#include <string_view>
 #include <vector>
 
 #include "base/bugs.h"
@@ -15,8 +15,9 @@ namespace {
 // A name has only the time of the object's last entry, so a step of the clock can hide inside an
 // object. These bound the search for such steps.
 constexpr std::size_t kNeighbours = 4;
-constexpr std::size_t kSuspectsMax = 64;
 constexpr std::uint64_t kClockErrorMaxMs = 600'000;
+
+constexpr std::string_view kCheckingTimes = "checking the times of nearby entries";
 
 // Damage becomes nullopt.
 Result<std::optional<node::ArchivedEntry>> next_if_intact(LogCursor& log) {
@@ -31,7 +32,7 @@ std::uint64_t distance_ms(WallTime a, WallTime b) {
          static_cast<std::uint64_t>(std::min(a, b).unix_ms);
 }
 
-// The log objects that may have an entry on the wrong side of `time`, the nearest first.
+// The log objects that may have an entry on the wrong side of `time`, in the order of the log.
 std::vector<const node::ObjectName*> suspects_of(const node::ArchiveHistory& history, WallTime time,
                                                  LogIndex stop) {
   const std::vector<node::ObjectName>& logs = history.logs;
@@ -56,13 +57,6 @@ std::vector<const node::ObjectName*> suspects_of(const node::ArchiveHistory& his
     const bool is_neighbour = i + kNeighbours >= here && i < here + kNeighbours;
     if (crosses || follows_gap || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
   }
-  // The range of doubt begins no later than in the first late object, however distant its time is.
-  const auto late = std::ranges::find_if(logs, [time](const auto& log) { return log.time > time; });
-  const node::ObjectName* const first_late = late == logs.end() ? nullptr : &*late;
-  std::ranges::sort(suspects, {}, [time, first_late](const node::ObjectName* log) {
-    return std::tuple(log != first_late, distance_ms(log->time, time), log->first, log->last);
-  });
-  suspects.resize(std::min(suspects.size(), kSuspectsMax));
   return suspects;
 }
 
@@ -80,6 +74,9 @@ Status find_clock_steps(const node::ArchiveHistory& history, ArchiveReader& read
   for (const node::ObjectName& log : history.logs)
     if (log.time <= time) doubt.latest = std::max(doubt.latest, log.last);
   for (const node::ObjectName* object : suspects_of(history, time, stop)) {
+    // An object that lies inside the range cannot widen it.
+    if (object->first > doubt.earliest && object->last <= doubt.latest) continue;
+    TRY(reader.report({.phase = kCheckingTimes}));
     // Usually an entry that is certainly late shows that all entries after it are late too.
     const bool is_set_back = follows_step_back(history, *object);
     LogCursor log(history, reader, object->first.prev());
@@ -104,7 +101,7 @@ Result<LogIndex> end_of_inexact(const node::ArchiveHistory& history, ArchiveRead
   while (true) {
     for (LogCursor log(history, reader, index);; last = index) {
       index = index.next();
-      TRY(reader.report({.phase = "checking the times of later entries"}));
+      TRY(reader.report({.phase = kCheckingTimes}));
       TRY_ASSIGN(const auto entry, next_if_intact(log));
       if (!entry) break;
       if (entry->earliest > time) return last;

@@ -211,7 +211,6 @@ TEST_F(ArchiveRestoreTest, a_gap_after_a_late_copy_does_not_hide_the_late_entrie
   switch_bug_on(Bug::none);
 }
 
-// A restore reads only 64 of the objects at which a clock may have stepped.
 TEST_F(ArchiveRestoreTest, many_steps_near_the_time_do_not_hide_distant_late_entries) {
   add_base(1);
   add_log(2, 3);
@@ -221,6 +220,26 @@ TEST_F(ArchiveRestoreTest, many_steps_near_the_time_do_not_hide_distant_late_ent
   add_log(81, 110);
   add_base(100);
   EXPECT_EQ(at_ms(105'000), "105 of 3-105");
+}
+
+TEST_F(ArchiveRestoreTest, many_steps_near_the_time_do_not_hide_a_step_inside_a_distant_object) {
+  add_base(1);
+  add_log(2, 6, {.shift_s = 1'000, .last_step_s = -1'000});
+  for (std::uint64_t index = 7; index <= 80; ++index)
+    add_log(index, index, {.shift_s = 100 - 2 * static_cast<std::int64_t>(index)});
+  add_log(81, 110);
+  add_base(100);
+  EXPECT_EQ(at_ms(105'000), "105 of 1-105");
+}
+
+TEST_F(ArchiveRestoreTest, many_steps_after_the_time_do_not_hide_early_entries_behind_them) {
+  add_base(1);
+  add_log(2, 10);
+  for (std::uint64_t index = 11; index <= 90; ++index)
+    add_log(index, index, {.shift_s = 110 - 2 * static_cast<std::int64_t>(index)});
+  add_log(91, 91, {.shift_s = 200});
+  add_log(92, 94, {.shift_s = -90, .last_step_s = 250});
+  EXPECT_EQ(at_ms(5000), "5 of 5-93");
 }
 
 TEST_F(ArchiveRestoreTest, late_entries_do_not_hide_upper_bounds_from_a_clock_that_was_set_back) {
