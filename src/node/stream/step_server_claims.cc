@@ -14,6 +14,10 @@
 namespace lockstep::node {
 namespace {
 
+// A claim can overtake the last report of a node that has just died. A report that arrives within
+// this time after the claim therefore does not show that its node is running.
+constexpr Duration kReportInFlightMax = milliseconds(20);
+
 // The cache can still have an entry that a snapshot has removed from the log.
 std::optional<Term> term_at(const Consensus& consensus, LogIndex at) {
   if (const auto term = consensus.core().term_at(at)) return term;
@@ -68,7 +72,7 @@ ClaimResult StepServer::judge_old_stream(const Guest& guest, bool has_writer) co
     const Guest& other = *entry.second;
     return &other != &guest && other.transaction && other.transaction->claim &&
            other.transaction->claim->ticket.stream == ticket.stream &&
-           other.transaction->claim->is_queued;
+           other.transaction->claim->queued_at.has_value();
   };
   if (!guest.transaction->is_locking || ticket.term > *term_ ||
       std::ranges::any_of(guests_, has_same_claim))
@@ -99,7 +103,7 @@ void StepServer::queue_claim(Guest& guest) {
     refuse_claim(guest, result);
     return reply(guest, failed_step(*guest.failure));
   }
-  claim.is_queued = true;
+  claim.queued_at = env_.clock.now();
   acquire(guest, !LOCKSTEP_BUG(claim_waits_in_line));
   if (!LOCKSTEP_BUG(claim_displaces_live_stream)) return;
   if (const auto old = guests_.find(claim.ticket.stream);
@@ -135,10 +139,14 @@ void StepServer::refuse_claim(Guest& guest, ClaimResult result) {
 // The owner has reported, so its transactions go on where they are.
 void StepServer::refuse_claims_against(std::uint64_t owner) {
   if (LOCKSTEP_BUG(claim_displaces_live_stream)) return;
-  for (const auto& [id, guest] : guests_)
-    if (guest->hold && guest->has_undecided_claim() &&
-        guest->transaction->claim->ticket.owner == owner)
+  const TimePoint now = env_.clock.now();
+  for (const auto& [id, guest] : guests_) {
+    if (!guest->hold || !guest->has_undecided_claim()) continue;
+    const Claim& claim = *guest->transaction->claim;
+    const bool may_be_overtaken = claim.queued_at && now - *claim.queued_at < kReportInFlightMax;
+    if (claim.ticket.owner == owner && !may_be_overtaken)
       refuse_claim(*guest, ClaimResult::owner_alive);
+  }
 }
 
 // The stamp of the statement that commits, and that of a key, also date the entry. So only the

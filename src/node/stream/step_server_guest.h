@@ -13,7 +13,7 @@ namespace lockstep::node {
 
 struct StepServer::Claim {
   Ticket ticket;
-  bool is_queued = false;
+  std::optional<TimePoint> queued_at = {};
   bool is_accepted = false;
   bool keeps_times = false;  // No commit lies between its ticket and its turn with the writer.
 };

@@ -352,6 +352,20 @@ TEST_F(Claims, a_claim_is_refused_if_the_owner_reports_first_and_the_old_stream_
   EXPECT_EQ(values(), "a,b,new");
 }
 
+// The leader cannot tell this from a claim that has overtaken the last report of a dead owner.
+TEST_F(Claims, a_report_that_arrives_just_after_a_claim_does_not_refuse_it) {
+  begin_cluster();
+  const Connection old = open_transaction(a_);
+  // The refusal follows a report, and the next one is due 150 ms later.
+  ASSERT_EQ(decide(leader_, old), "owner_alive");
+  world->run_for(milliseconds(140));
+  Connection connection{.machine = leader_};
+  const Asked claiming = post_claim(connection, old);
+  world->run_for(milliseconds(30));
+  kill(a_);
+  EXPECT_EQ(await(connection, claiming).results, "ok");
+}
+
 TEST_F(Claims, an_accepted_claim_does_not_end_the_old_stream) {
   begin_cluster();
   Connection old = open_transaction(a_);
