@@ -248,7 +248,7 @@ void WriteQueue::answered(Result<node::Answer> answer) {
   CHECK(sent_);
   if (!answer) return retry(answer.error());
   if (answer->result.error == wire::kMayHaveRun) return key_may_have_expired(answer->raft_index);
-  if (given_up_) return fenced(answer->result.key_taken);
+  if (given_up_) return fenced(answer->result);
   const bool is_long = sql::is_long(answer->result);
   const auto summary = std::make_shared<Summary>();
   run(
@@ -260,26 +260,34 @@ void WriteQueue::retry(const Error& error) {
   const bool is_final =
       error.code == Errc::invalid ||
       (error.failed_in_execution && ++execution_failures_ >= kExecutionFailuresMax());
-  if (is_final && !given_up_) given_up_ = error.text;
+  if (is_final && !given_up_)
+    given_up_ = {.raft_index = {}, .errors = 1, .first_error = error.text, .is_dropped = true};
   if (may_have_taken_effect(error)) is_in_doubt_ = true;
+  send_later(error.text);
+}
+
+void WriteQueue::send_later(std::string why) {
   sent_ = false;
-  status_.waits_for = error.text;
+  status_.waits_for = std::move(why);
   next_try_ = clock_->now() + pause_after(tries_);
   look_at(next_try_);
 }
 
-void WriteQueue::fenced(bool was_applied) {
-  std::string why = std::exchange(given_up_, std::nullopt).value_or("");
-  if (was_applied) {
+void WriteQueue::fenced(const sql::CommandResult& fence) {
+  // A fence that has found no room for its key stops no copy.
+  if (is_in_doubt_ && !fence.key_taken && !fence.error.empty()) return send_later(fence.error);
+  CHECK(given_up_);
+  const Summary failure = *std::move(given_up_);
+  given_up_.reset();
+  if (fence.key_taken) {
     // Sending the batch again returns the stored result.
+    has_stored_result_ = true;
     sent_ = false;
     return look_at(clock_->now());
   }
   Items batch = take_batch();
-  if (batch.size() == 1)
-    return settle(
-        std::move(batch),
-        {.raft_index = {}, .errors = 1, .first_error = std::move(why), .is_dropped = true});
+  if (batch.size() == 1) return settle(std::move(batch), failure);
+  if (!failure.is_dropped) return split(std::move(batch), failure);
   for (Item& item : batch | std::views::reverse)
     batches_.emplace_front().push_back(std::move(item));
 }
@@ -321,7 +329,7 @@ WriteQueue::Items WriteQueue::take_batch() {
   status_.waits_for.clear();
   next_try_ = {};
   tries_ = execution_failures_ = 0;
-  is_in_doubt_ = false;
+  is_in_doubt_ = has_stored_result_ = false;
   Items batch = std::move(batches_.front());
   batches_.pop_front();
   look_at(clock_->now());
@@ -329,6 +337,12 @@ WriteQueue::Items WriteQueue::take_batch() {
 }
 
 void WriteQueue::conclude(const Summary& summary) {
+  if (summary.errors > 0 && is_in_doubt_ && !has_stored_result_ &&
+      !LOCKSTEP_BUG(failed_batch_not_fenced)) {
+    given_up_ = summary;
+    sent_ = false;
+    return look_at(clock_->now());
+  }
   Items batch = take_batch();
   if (batch.size() > 1 && summary.errors > 0)
     split(std::move(batch), summary);

@@ -15,6 +15,9 @@
 // up alone is dropped and reported as failed. An earlier copy of the batch may have been applied,
 // or may still arrive. So an empty batch with the same number, the fence, is committed first.
 //
+// Some errors, such as a full disk, store no key. So a batch that ends with an error also gets a
+// fence if an earlier copy is in doubt. The queue then waits until the disks have room for it.
+//
 // A batch whose outcome stays unknown until its key may have expired is not run again. Its
 // requests are reported as failed, and the node logs an error.
 //
@@ -142,7 +145,8 @@ class WriteQueue {
   void answered(Result<node::Answer> answer);
   static Summary summary_of(const node::Answer& answer);
   void retry(const Error& error);
-  void fenced(bool was_applied);
+  void send_later(std::string why);
+  void fenced(const sql::CommandResult& fence);
   void key_may_have_expired(LogIndex answered_at);
   Items take_batch();
   void conclude(const Summary& summary);
@@ -165,8 +169,9 @@ class WriteQueue {
   bool is_in_doubt_ = false;         // a copy of the first may have been carried out
   unsigned tries_ = 0;               // of the first
   unsigned execution_failures_ = 0;  // of the first
-  std::optional<std::string> given_up_;  // why the first is; its fence is sent in its place
-  bool sent_ = false;                    // and its answer is awaited
+  bool has_stored_result_ = false;   // a fence has found the key of the first taken
+  std::optional<Summary> given_up_;  // how the first has failed; its fence is sent in its place
+  bool sent_ = false;                // and its answer is awaited
   TimePoint next_try_{};
 
   const env::Clock* clock_ = nullptr;  // of the node that is attached, as the rest

@@ -28,6 +28,8 @@
 {"late_index_believed", "a follower read uses the read index from an earlier request"},
 {"strong_read_unordered", "a strong read does not go through the log"},
 {"batch_renumbered", "a retried batch of queued writes gets a new sequence number"},
+{"failed_batch_not_fenced", "a late copy of a queued write runs after a full disk has failed it",
+ "tests/api/request/write_queue_failures_test.cc"},
 {"freshness_ignored", "reads ignore the freshness parameter"},
 {"auto_ignores_freshness", "a read replica ignores the freshness parameter at the level auto"},
 {"lag_ignored", "reads ignore the freshness_strict parameter"},

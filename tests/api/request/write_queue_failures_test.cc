@@ -1,6 +1,8 @@
 // What the write queue does with a batch that is cancelled, times out or keeps failing, and with
 // requests that leave state in the connection.
+#include "base/bugs.h"
 #include "node/write/write.h"
+#include "sql/idempotency/key_errors.h"
 #include "tests/api/request/write_queue_fixture.h"
 #include "wire/joined_command.h"
 
@@ -17,6 +19,12 @@ class WriteQueueFailures : public WriteQueueTest {
   void refuse(Error error) {
     answer(std::unexpected(std::move(error)));
     turns_.run_for(seconds(1));
+  }
+  void answer_key_taken() {
+    node::Answer taken;
+    taken.result = sql::whole_error(std::string(sql::kKeyTakenError));
+    taken.result.key_taken = true;
+    answer(std::move(taken));
   }
 };
 
@@ -46,15 +54,67 @@ TEST_F(WriteQueueFailures, a_stopped_batch_whose_earlier_copy_was_applied_does_n
   refuse({Errc::unknown, "leadership lost"});
   refuse(node::write_cancelled());
   refuse({Errc::not_leader, "not leader"});
-  node::Answer taken;
-  taken.result.key_taken = true;
-  answer(std::move(taken));
+  answer_key_taken();
   answer_ok(2, 9);
   EXPECT_EQ(texts(), (Strings{"!a b", "!a b", "", "", "!a b"}));
   EXPECT_EQ(sent_.back(), sent_.front());
   ASSERT_EQ(outcomes_.size(), 2U);
   EXPECT_EQ(outcomes_[1].raft_index, LogIndex{9});
   EXPECT_EQ(queue_->status().failed, 0U);
+}
+
+TEST_F(WriteQueueFailures, a_request_in_doubt_fails_only_once_its_fence_is_committed) {
+  send_batch({"a"});
+  refuse({Errc::unknown, "no response"});
+  answer_failed_whole("no room");
+  answer_failed_whole("no room for the fence");
+  EXPECT_EQ(queue_->status().waits_for, "no room for the fence");
+  turns_.run_for(seconds(1));
+  EXPECT_TRUE(outcomes_.empty());
+  answer_ok(0, 5);
+  EXPECT_EQ(texts(), (Strings{"a", "a", "", ""}));
+  EXPECT_EQ(sent(3).key, sent(0).key);
+  ASSERT_EQ(outcomes_.size(), 1U);
+  EXPECT_EQ(outcomes_[0].first_error, "no room");
+  EXPECT_FALSE(outcomes_[0].is_dropped);
+}
+
+TEST_F(WriteQueueFailures, the_injected_bug_fails_a_request_whose_late_copy_can_still_run) {
+  send_batch({"a"});
+  refuse({Errc::unknown, "no response"});
+  switch_bug_on(bug_named("failed_batch_not_fenced"));
+  answer_failed_whole("no room");
+  switch_bug_on(Bug::none);
+  EXPECT_EQ(texts(), (Strings{"a", "a"}));
+  EXPECT_EQ(outcomes_.at(0).first_error, "no room");
+}
+
+TEST_F(WriteQueueFailures, a_failed_batch_is_not_split_if_its_late_copy_has_been_applied) {
+  send_batch({"a", "b"});
+  refuse({Errc::unknown, "no response"});
+  answer_failed_whole("no room");
+  answer_key_taken();
+  answer_ok(2, 9);
+  EXPECT_EQ(texts(), (Strings{"!a b", "!a b", "", "!a b"}));
+  EXPECT_EQ(outcomes_.size(), 2U);
+  EXPECT_EQ(queue_->status().failed, 0U);
+}
+
+TEST_F(WriteQueueFailures, a_stored_error_needs_no_second_fence) {
+  send_batch({"a"});
+  refuse({Errc::unknown, "no response"});
+  answer_failed(0, "constraint", 5);
+  answer_key_taken();
+  answer_failed(0, "constraint", 7);
+  EXPECT_EQ(texts(), (Strings{"a", "a", "", "a"}));
+  EXPECT_EQ(outcomes_.at(0).first_error, "constraint");
+}
+
+TEST_F(WriteQueueFailures, a_full_disk_does_not_delay_a_request_that_was_never_in_doubt) {
+  send_batch({"a"});
+  refuse(node::write_cancelled());
+  answer_failed_whole("no room for the fence");
+  EXPECT_TRUE(outcomes_.at(0).is_dropped);
 }
 
 TEST_F(WriteQueueFailures, a_batch_in_doubt_is_given_up_once_its_key_may_have_expired) {
