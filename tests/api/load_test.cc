@@ -4,6 +4,7 @@
 #include "base/rng.h"
 #include "handler_fixture.h"
 #include "sql/load_errors.h"
+#include "sql/space_errors.h"
 #include "wire/staged_file.h"
 
 namespace lockstep::api {
@@ -150,6 +151,19 @@ TEST_F(Load, what_gets_lost_of_a_long_file_is_sent_again) {
   EXPECT_EQ(post("/db/load", long_file()).body, R"({"results":[]})");
   EXPECT_EQ(piece_of(script_.commands[1]), piece_of(script_.commands[2]));
   EXPECT_EQ(script_.commands.back().key, script_.commands[script_.commands.size() - 2].key);
+}
+
+// That refusal stores no key and leaves the upload, so a delayed first attempt could still load it.
+TEST_F(Load, a_lack_of_room_for_the_key_does_not_settle_an_earlier_attempt) {
+  start(Standing::leader);
+  for (int i = 0; i < 4; ++i) script_.answers.emplace_back(node::Answer{});
+  script_.answers.emplace_back(fail(Errc::unknown, "lost"));
+  node::Answer refused;
+  refused.result = sql::whole_error(sql::outcome_cannot_be_stored());
+  script_.answers.emplace_back(refused);
+  script_.answers.emplace_back(node::Answer{});
+  const Response response = post("/db/load", long_file());
+  EXPECT_EQ(header_of(response, "X-Lockstep-Outcome"), "unknown") << response.body;
 }
 
 TEST_F(Load, a_long_file_that_is_refused_is_dropped) {

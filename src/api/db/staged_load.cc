@@ -14,6 +14,7 @@
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "base/outcome.h"
+#include "base/outcome_texts.h"
 #include "node/write/write.h"
 #include "sql/executor.h"
 #include "sql/load_errors.h"
@@ -242,10 +243,17 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
                                 .options = options_};
     carry_out(context_, wire::encode_staged(file),
               guard([](StagedLoad& self, Result<node::Answer> answer) {
-                if (answer) return self.end(std::move(answer));
+                if (answer) return self.finish_answered(*std::move(answer));
                 self.finish_failed(std::move(answer).error());
               }),
               client_);
+  }
+
+  // A refusal for lack of room stores no key and leaves the upload, so it stops no earlier attempt.
+  void finish_answered(node::Answer answer) {
+    if (may_be_loaded_ && lacks_room_for_key(answer.result.error))
+      return give_up({Errc::unknown, std::move(answer.result.error)});
+    end(std::move(answer));
   }
 
   void finish_failed(Error error) {
