@@ -218,6 +218,11 @@ bool BatchExecutor::is_full(const ExecutedBatch& out, std::uint64_t keyed_bytes)
 
 Status BatchExecutor::run_requests(std::span<const WriteRequest> requests, bool is_first_try,
                                    ExecutedBatch& out) {
+  // A request whose key is found runs no statement that could notice this. Once it is sealed, only
+  // a new executor could stop it, and all streams would lose their TEMP objects.
+  if (const Demand* const demand = requests.front().demand;
+      demand != nullptr && demand->has_ended())
+    return fail(Errc::cancelled, "the write was interrupted");
   std::vector<CommandResult>& results = out.results;
   results.reserve(requests.size());
   Totals before_transaction;

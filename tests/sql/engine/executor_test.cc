@@ -112,6 +112,18 @@ TEST_F(Executing, cancelling_undoes_the_whole_request_and_stores_no_key) {
   EXPECT_NE(write(insert("earlier", "earlier")).first_done, LogIndex{});
 }
 
+TEST_F(Executing, a_request_that_is_cancelled_beforehand_fails_even_if_it_runs_no_statement) {
+  const std::string bytes = insert("a", "key");
+  write(bytes);
+  Demand demand;
+  demand.end();
+  const WriteRequest request{.command = bytes, .demand = &demand};
+  const auto cancelled = pipeline->propose_requests({&request, 1});
+  ASSERT_FALSE(cancelled);
+  EXPECT_EQ(cancelled.error().code, Errc::cancelled);
+  EXPECT_NE(write(bytes).first_done, LogIndex{});
+}
+
 TEST_F(Executing, cancelling_a_later_request_spares_those_before_it) {
   const std::vector<std::string> commands{insert("a", "a"), insert("b"), command({kLongInsert}),
                                           insert("c")};
