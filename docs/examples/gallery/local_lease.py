@@ -9,8 +9,8 @@ import time
 from db import FIXED, execute, run_workers, value
 
 LEASE_SECONDS = 0.5
-# A worker that polled until the lease expired would send another number of requests in each run,
-# so its failures might not replay.
+# A worker that polled until the lease expired would send a different number of requests in each
+# run, so its failures might not replay.
 ATTEMPTS = 4
 successful_workers: list[int] = []
 
