@@ -26,6 +26,8 @@
 {"client_hides_lost_objects", "the client replaces a stream without reporting its TEMP objects lost"},
 {"client_runs_lost_counter",
  "the client runs SQL that calls last_insert_rowid() on a stream that has lost the value"},
+{"client_refuses_total_again",
+ "the client refuses total_changes() more than once for one lost stream"},
 {"client_repeat_counts_twice", "total_changes counts both runs of a transaction that was repeated"},
 {"client_repeat_loses_counters",
  "the client repeats a transaction on a stream whose last_insert_rowid() is 0"},

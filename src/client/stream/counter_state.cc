@@ -69,7 +69,7 @@ std::string CounterState::refuse(const Statement& statement) {
   const std::string loss = "the statement did not run, because the value of " + name +
                            "() was lost when the connection had to be replaced; ";
   if (name != kCounterNames[kTotalChanges]) return loss + "use RETURNING, or look the row up";
-  lost_.reset(kTotalChanges);
+  if (!LOCKSTEP_BUG(client_refuses_total_again)) lost_.reset(kTotalChanges);
   return loss + "it counts from 0 again";
 }
 
