@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/outcome_texts.h"
 #include "sql/result.h"
 
 namespace lockstep::sql {
@@ -27,6 +28,7 @@ inline CommandResult load_error(std::string_view text) {
   if (text == kUploadLost) result.code = LoadErrc::upload_lost;
   if (text == kTooManyUploads) result.code = LoadErrc::too_many_uploads;
   if (text.starts_with(kTextRefused)) result.code = LoadErrc::text_refused;
+  if (lacks_room_for_key(text)) result.code = LoadErrc::no_room_for_key;
   return result;
 }
 

@@ -159,11 +159,13 @@ TEST_F(Load, a_lack_of_room_for_the_key_does_not_settle_an_earlier_attempt) {
   for (int i = 0; i < 4; ++i) script_.answers.emplace_back(node::Answer{});
   script_.answers.emplace_back(fail(Errc::unknown, "lost"));
   node::Answer refused;
-  refused.result = sql::whole_error(sql::outcome_cannot_be_stored());
+  refused.result = sql::load_error(sql::outcome_cannot_be_stored());
   script_.answers.emplace_back(refused);
   script_.answers.emplace_back(node::Answer{});
   const Response response = post("/db/load", long_file());
   EXPECT_EQ(header_of(response, "X-Lockstep-Outcome"), "unknown") << response.body;
+  EXPECT_TRUE(response.body.contains("the disks were too full")) << response.body;
+  EXPECT_TRUE(response.body.contains("may or may not take effect")) << response.body;
 }
 
 TEST_F(Load, a_long_file_that_is_refused_is_dropped) {

@@ -12,7 +12,9 @@ namespace lockstep::api {
 Status outcome_of(const Result<node::Answer>& answer) {
   if (!answer) return std::unexpected(answer.error());
   const sql::LoadErrc code = answer->result.code;
-  const bool may_retry = code != sql::LoadErrc::none && code != sql::LoadErrc::text_refused;
+  const bool may_retry = code == sql::LoadErrc::chunk_missing ||
+                         code == sql::LoadErrc::upload_lost ||
+                         code == sql::LoadErrc::too_many_uploads;
   if (!answer->result.error.empty())
     return fail(may_retry ? Errc::busy : Errc::invalid, answer->result.error);
   for (const sql::StatementResult& statement : answer->result.statements) {

@@ -14,7 +14,6 @@
 #include "base/hash.h"
 #include "base/instruments.h"
 #include "base/outcome.h"
-#include "base/outcome_texts.h"
 #include "node/write/write.h"
 #include "sql/executor.h"
 #include "sql/load_errors.h"
@@ -251,8 +250,11 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
 
   // A refusal for lack of room stores no key and leaves the upload, so it stops no earlier attempt.
   void finish_answered(node::Answer answer) {
-    if (may_be_loaded_ && lacks_room_for_key(answer.result.error))
-      return give_up({Errc::unknown, std::move(answer.result.error)});
+    if (may_be_loaded_ && answer.result.code == sql::LoadErrc::no_room_for_key)
+      return give_up({.code = Errc::unknown,
+                      .text = "the load got no response, and the disks were too full to repeat it. "
+                              "Free some space, and check the data before you send the load again",
+                      .reason = Reason::limit});
     end(std::move(answer));
   }
 

@@ -36,7 +36,9 @@ Verdict worded_verdict_on_write(const Error& error) {
                          ? "disk is full: " + error.text + ". Smaller writes may still work"
                          : std::string(kDiskFull));
     case Errc::unknown:
-      return verdict(Verdict::Form::envelope, std::string(kLeadershipLost));
+      return verdict(Verdict::Form::envelope, error.reason == Reason::limit
+                                                  ? error.text + std::string(kMayTakeEffect)
+                                                  : std::string(kLeadershipLost));
     case Errc::invalid:
       return verdict(Verdict::Form::envelope, error.text);
     default:

@@ -245,7 +245,9 @@ Result<std::optional<CommandResult>> KeyedAnswers::refusal_for_room(const wire::
     if (pages + needed <= std::max(pages, pages_max) + std::stoull(free_pages)) return std::nullopt;
   }
   connection_.files().count_space_refusal();
-  return whole_error(outcome_cannot_be_stored());
+  CommandResult refusal = whole_error(outcome_cannot_be_stored());
+  refusal.code = LoadErrc::no_room_for_key;
+  return refusal;
 }
 
 Result<std::int64_t> KeyedAnswers::look_up(const wire::Command& command) {
