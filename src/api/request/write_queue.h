@@ -16,7 +16,7 @@
 // or may still arrive. So an empty batch with the same number, the fence, is committed first.
 //
 // Some errors, such as a full disk, store no key. So a batch that ends with an error also gets a
-// fence if an earlier copy is in doubt. The queue then waits until the disks have room for it.
+// fence if an earlier copy is in doubt. Like a deletion's key, a fence may use the disks' reserve.
 //
 // A batch whose outcome stays unknown until its key may have expired is not run again. Its
 // requests are reported as failed, and the node logs an error.

@@ -10,6 +10,7 @@
 #include "sql/extensions.h"
 #include "sql/restore/loader.h"
 #include "wire/cluster_stamp.h"
+#include "wire/joined_command.h"
 
 namespace lockstep::sql {
 namespace {
@@ -147,6 +148,8 @@ bool WriteSession::may_need_reserve(const wire::Command& command) const {
   if (!KeyedAnswers::is_near_quota(context_.overlay.pages(), command.room.pages_max) ||
       !runs_statements(command) || command.has_old_seed)
     return false;
+  // A write queue sends nothing else, not even a deletion, until its fence is stored.
+  if (wire::is_numbered(command.key) && command.statements.empty()) return true;
   Deletion deletion;
   for (const wire::Statement& statement : command.statements) deletion.add(statement.sql);
   return deletion.frees_space();

@@ -135,7 +135,7 @@ class WriteSession {
   Result<bool> look_up_keys(BatchedStatement& statement, const wire::Command& key);
   Result<std::optional<CommandResult>> find_key(const wire::Command& command, std::uint64_t digest,
                                                 bool frees_space);
-  // Whether the command is a deletion (sql/idempotency/deletion.h) near the disk quota.
+  // Whether the command is a deletion (deletion.h) or a write queue's fence, near the disk quota.
   [[nodiscard]] bool may_need_reserve(const wire::Command& command) const;
   Status make_key_table(bool may_exceed_quota);
   Status store_key(const wire::Command& command, std::uint64_t digest, const CommandResult& result,

@@ -353,6 +353,17 @@ TEST_F(KeysOnFullDisks, a_small_delete_stores_its_key_beyond_the_quota_and_runs_
   EXPECT_GT(rig.database->status().pages, pages + 2);
 }
 
+// The queue waits for its fence, so a refusal would also hold up a queued DELETE.
+TEST_F(KeysOnFullDisks, the_fence_of_a_write_queue_is_stored_and_stops_its_batch) {
+  const wire::Room room{.pages_max = rig.database->status().pages, .writes_max = 1'000};
+  const auto write = [&](const std::vector<Text>& texts) {
+    return rig.writer->write(command(texts, numbered(1, {.room = room}))).value();
+  };
+  EXPECT_EQ(write({kAdd}).code, LoadErrc::no_room_for_key);
+  EXPECT_EQ(write({}).error, "");
+  EXPECT_TRUE(write({kAdd}).key_taken);
+}
+
 TEST_F(KeysOnFullDisks, other_writes_get_nothing_of_the_reserve) {
   EXPECT_TRUE(is_refused(kAdd));
   EXPECT_TRUE(is_refused("UPDATE n SET v = 'delete' /* DELETE */"));
