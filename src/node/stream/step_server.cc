@@ -141,6 +141,12 @@ std::optional<StepReply> StepServer::admit(Guest& guest, Step& step, bool may_wr
         .error = {StreamError::Kind::sql,
                   "not authorized: writing and taking the write lock need the execute permission",
                   kSqliteAuth}};
+  // This step commits writes that an earlier leader, or an earlier users file, has allowed.
+  if (!may_write && step.kind == Step::Kind::end_request)
+    return StepReply{.status = StepReply::Status::failed,
+                     .error = {StreamError::Kind::aborted,
+                               "the transaction was rolled back: not authorized: committing a "
+                               "write needs the execute permission"}};
   if (step.continues != 0 && guest.failure) {
     return StepReply{
         .status = StepReply::Status::failed, .error = *guest.failure, .has_lost_connection = true};

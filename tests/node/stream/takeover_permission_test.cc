@@ -1,4 +1,4 @@
-// A user who may not write cannot make a new leader hold back the writes of others.
+// A user who may not write cannot make a new leader commit, or hold back the writes of others.
 #include "node/stream/ticket.h"
 #include "tests/node/stream/hrana_fixture.h"
 
@@ -56,6 +56,35 @@ TEST_F(TakeoverPermission, a_new_leader_does_not_await_a_write_that_it_has_refus
   const Pending refused = start(stream, {kSmall});
   EXPECT_LT(delay_of_first_write(), kShort);
   EXPECT_TRUE(wait(refused).starts_with("sql: not authorized"));
+}
+
+// The first leader allows the write. It commits only with the key, which the next leader stores.
+TEST_F(TakeoverPermission, a_new_leader_does_not_commit_a_keyed_write_that_it_would_refuse) {
+  begin_cluster();
+  owner_ = a_;
+  const node::StreamId stream = open();
+  std::optional<node::StatementReply> deleted;
+  with_streams([&](node::Streams& all) {
+    all.begin_request(stream, {.key = {{.key = "k", .digest = 1}}, .may_write = false});
+    all.execute(stream, command_of("DELETE FROM t"),
+                [&](const node::StatementReply& reply) { deleted = reply; });
+  });
+  ASSERT_TRUE(until([&] { return deleted.has_value(); }));
+  ASSERT_TRUE(deleted->has_value());
+  begin_transfer();
+  ASSERT_TRUE(until([&] { return world->leader() == a_; }));
+  leader_ = a_;
+  std::optional<node::RequestEnd> end;
+  with_streams([&](node::Streams& all) {
+    all.end_request(stream, "response", [&](const node::RequestEnd& got) { end = got; });
+  });
+  ASSERT_TRUE(until([&] { return end.has_value(); }));
+  ASSERT_FALSE(end->has_value());
+  EXPECT_TRUE(end->error().text.contains("execute permission")) << end->error().text;
+  EXPECT_EQ(values(), "a,b");
+  const TimePoint refused = world->now();
+  EXPECT_EQ(outcome(send(a_, kSmall)), "ok");
+  EXPECT_LT(world->now() - refused, kShort);
 }
 
 }  // namespace THIS_FILE
