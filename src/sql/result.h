@@ -91,7 +91,7 @@ enum class LoadErrc : std::uint8_t {
   upload_lost,
   too_many_uploads,
   text_refused,
-  no_room_for_key,  // Nothing has run, the key is not stored, and an upload is kept.
+  no_room_for_key,  // The write has had no effect and has stored no key. An upload is kept.
 };
 
 struct CommandResult {

@@ -252,8 +252,8 @@ class StagedLoad : public std::enable_shared_from_this<StagedLoad> {
   void finish_answered(node::Answer answer) {
     if (may_be_loaded_ && answer.result.code == sql::LoadErrc::no_room_for_key)
       return give_up({.code = Errc::unknown,
-                      .text = "the load got no response, and the disks were too full to repeat it. "
-                              "Free some space, and check the data before you send the load again",
+                      .text = "the disks were too full to repeat the load, so free some space and "
+                              "check the data. The first attempt got no response",
                       .reason = Reason::limit});
     end(std::move(answer));
   }

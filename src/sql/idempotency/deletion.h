@@ -1,6 +1,7 @@
 // Deletion tells from SQL text whether a write is meant to free space: it has a DELETE or a DROP,
 // and no INSERT or REPLACE. On full disks, only such a write may store a client's idempotency key
-// beyond the disk quota. A wrong guess costs space or causes a refusal, but never data. Pure.
+// beyond the disk quota. A wrong guess costs space or causes a refusal, and never affects data.
+// The class has no side effects.
 #pragma once
 
 #include <string_view>
