@@ -95,6 +95,18 @@ TEST(Timeouts, a_clients_timeout_needs_rivals_unless_a_lone_write_can_take_that_
   EXPECT_EQ(cause(wait), std::nullopt);
 }
 
+TEST(Timeouts, a_step_timeout_explains_lost_temp_objects_only_if_the_request_has_lasted_as_long) {
+  Swarm swarm = calm_swarm();
+  const auto cause = [&swarm](Duration of_request) {
+    return cause_in_timeouts(swarm, "the TEMP objects of the stream were lost",
+                             {.of_request = of_request, .of_transaction = seconds(1)});
+  };
+  EXPECT_EQ(cause(milliseconds(250)), std::nullopt);
+  swarm.tunables["step_timeout"] = Duration(milliseconds(100)).count();
+  EXPECT_EQ(cause(milliseconds(250)), CauseKind::short_timeout);
+  EXPECT_EQ(cause(milliseconds(50)), std::nullopt);
+}
+
 using CountedLimits = Drama;
 
 TEST_F(CountedLimits, a_small_limit_explains_an_error_only_if_the_clients_have_reached_it) {

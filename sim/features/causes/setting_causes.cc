@@ -36,6 +36,8 @@ constexpr auto kShortTimeouts = std::to_array<TunableCause>({
     {"client has disconnected", "step_timeout"},
     {"client has disconnected", "forward_sender_timeout"},
     {"client disconnected", "forward_sender_timeout"},
+    // A step that is sent again stops the hold of its earlier attempt, which drops the connection.
+    {"the TEMP objects of the stream were lost", "step_timeout"},
 });
 
 // A node's clock may run fast by Swarm::drift_ppm_max, which is at most 5 %.
