@@ -13,7 +13,7 @@ namespace lockstep::restore {
 namespace {
 
 // A name has only the time of the object's last entry, so a step of the clock can hide inside an
-// object. These bound the search for such steps.
+// object of release 0.7.0 or earlier. These bound the search for such steps.
 constexpr std::size_t kNeighbours = 4;
 constexpr std::uint64_t kClockErrorMaxMs = 600'000;
 
@@ -30,6 +30,14 @@ Result<std::optional<node::ArchivedEntry>> next_if_intact(LogCursor& log) {
 std::uint64_t distance_ms(WallTime a, WallTime b) {
   return static_cast<std::uint64_t>(std::max(a, b).unix_ms) -
          static_cast<std::uint64_t>(std::min(a, b).unix_ms);
+}
+
+// Whether an earlier entry is known to have a later time than the end of `object`.
+bool follows_step_back(const node::ArchiveHistory& history, const node::ObjectName& object) {
+  return std::ranges::any_of(history.logs, [&object](const node::ObjectName& log) {
+    return log.last < object.last && log.time > object.time &&
+           distance_ms(log.time, object.time) > node::slack_ms(log);
+  });
 }
 
 // The log objects that may have an entry on the wrong side of `time`, in the order of the log.
@@ -55,17 +63,13 @@ std::vector<const node::ObjectName*> suspects_of(const node::ArchiveHistory& his
     const bool is_near =
         std::min(distance_ms(log.time, time), distance_ms(previous.time, time)) <= kClockErrorMaxMs;
     const bool is_neighbour = i + kNeighbours >= here && i < here + kNeighbours;
-    if (crosses || follows_gap || is_neighbour || (may_step && is_near)) suspects.push_back(&log);
+    // The clock may have been set back further than the upper bounds in this object show.
+    const bool may_be_early = is_late && distance_ms(log.time, time) <= node::slack_ms(log) &&
+                              follows_step_back(history, log);
+    if (crosses || follows_gap || is_neighbour || (may_step && is_near) || may_be_early)
+      suspects.push_back(&log);
   }
   return suspects;
-}
-
-// Whether an earlier entry is known to have a later time than the end of `object`.
-bool follows_step_back(const node::ArchiveHistory& history, const node::ObjectName& object) {
-  return std::ranges::any_of(history.logs, [&object](const node::ObjectName& log) {
-    return log.last < object.last && log.time > object.time &&
-           distance_ms(log.time, object.time) > node::slack_ms(log);
-  });
 }
 
 // Widens `doubt` to the entries whose times contradict their order.

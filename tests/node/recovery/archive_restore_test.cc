@@ -211,6 +211,16 @@ TEST_F(ArchiveRestoreTest, a_gap_after_a_late_copy_does_not_hide_the_late_entrie
   switch_bug_on(Bug::none);
 }
 
+TEST_F(ArchiveRestoreTest, inexact_times_after_a_distant_step_back_can_precede_the_time) {
+  add_base(1);
+  add_log(2, 3);
+  for (std::uint64_t index = 4; index < 13; ++index) add_log(index, index, {.shift_s = 9000});
+  add_log(13, 13, {.shift_s = 9000, .slack_ms = 10'000'000});
+  EXPECT_EQ(at_ms(2500), "2");
+  add_log(14, 15, {.shift_s = 5000, .slack_ms = 10'000'000});
+  EXPECT_EQ(at_ms(2500), "2 of 2-15");
+}
+
 TEST_F(ArchiveRestoreTest, many_steps_near_the_time_do_not_hide_distant_late_entries) {
   add_base(1);
   add_log(2, 3);
