@@ -85,7 +85,6 @@ RestoreOracle::Content RestoreOracle::read_content(const std::string& history,
     if (name->kind == node::ObjectKind::base) content.bases.push_back(*name);
     if (name->kind == node::ObjectKind::part) parts.push_back(*name);
     if (name->kind != node::ObjectKind::log) continue;
-    content.logs.push_back(*name);
     LogIndex index = name->first;
     const node::ArchivedLog log = node::decode_archived_log(*name, std::move(*body)).value();
     for (const node::ArchivedEntry& archived : log.entries) {
@@ -128,16 +127,6 @@ bool RestoreOracle::Content::suffices_for(const restore::RestorePoint& point) co
   });
   return later != entries.end() && restores(later->first, point.time) &&
          restores(later->first.prev(), point.time);
-}
-
-// Whether the clock fell back below `time` and passed it again within the log object of the entry
-// at `index`. No name shows that, and a restore reads only the objects that the names point to.
-bool RestoreOracle::Content::hides_step_in_object(LogIndex index, WallTime time) const {
-  return std::ranges::any_of(logs, [&](const node::ObjectName& log) {
-    if (index < log.first || index >= log.last || log.time <= time) return false;
-    const auto before = entries.find(log.first.prev());
-    return before != entries.end() && std::ranges::min(before->second.times) > time;
-  });
 }
 
 restore::RestorePoint RestoreOracle::draw_point(const Content& content, bool is_time) {
@@ -289,10 +278,7 @@ std::string RestoreOracle::check_time(const Content& content, WallTime time,
     if (is_own)
       follows_slow_leader = index > range.latest && commit->highest <= time && lowest > time;
     if (index > range.latest && highest <= time && !is_step_hidden(index) &&
-        !(follows_slow_leader && excluded("doubtful restore times")) &&
-        !(content.hides_step_in_object(index, time) &&
-          excluded("steps of a clock inside one log object")) &&
-        !ends_at_misdated_entry())
+        !(follows_slow_leader && excluded("doubtful restore times")) && !ends_at_misdated_entry())
       return fmt::format("{}, but entry {} was committed by {}", result, index.value,
                          restore::time_text(highest));
     if (index <= range.earliest && lowest > time)

@@ -69,11 +69,9 @@ class RestoreOracle {
     std::vector<node::ObjectName> bases;  // Those with all their parts.
     std::vector<node::ObjectName> listed_bases;
     std::vector<node::ObjectName> corrupt_logs = {};
-    std::vector<node::ObjectName> logs = {};
 
     [[nodiscard]] bool restores(LogIndex index, std::optional<WallTime> time) const;
     [[nodiscard]] bool suffices_for(const restore::RestorePoint& point) const;
-    [[nodiscard]] bool hides_step_in_object(LogIndex index, WallTime time) const;
   };
 
   static Content read_content(const std::string& history, const Objects& objects);

@@ -199,6 +199,10 @@ void ArchiveWriterOracle::check_times(TimePoint now, const Cluster& cluster, con
   const unsigned wall_jumps = watch_clock(machine).wall_jumps;
   const node::ArchivedLog log =
       decode_archived_log(name, node::decode_object(to_string(name), bytes).value()).value();
+  if (!std::ranges::is_sorted(log.entries, {}, &node::ArchivedEntry::time))
+    return violations_.report(
+        now, "archive has a wrong time",
+        fmt::format("the times of the entries go back inside {}", to_string(name)));
   for (LogIndex index = name.first; index <= name.last; index = index.next()) {
     const node::ArchivedEntry& entry = log.entries[index - name.first];
     const auto found = cluster.commits.find(index);

@@ -52,5 +52,6 @@
 {"archive_misses_changed_setting", "a leader archives later entries under its first settings"},
 {"archive_base_lacks_settings", "a base has no record of the settings, so retention can lose them"},
 {"restore_drops_carried_settings", "a cluster that starts from a backup gets only foreign_keys back"},
+{"archive_hides_clock_step", "a log object continues across a step back of the clock"},
 {"late_entries_hidden_by_gap", "a restore to a time overlooks late entries behind a gap of the archive",
  "tests/node/recovery/archive_restore_test.cc"},

@@ -46,7 +46,7 @@ Result<bool> continues_transaction(ArchivePlace& place, const std::string& histo
 }  // namespace
 
 LogShipper::LogShipper(ArchiveContext& context, std::string history, LogIndex archived,
-                       ArchivedState state)
+                       ArchivedState state, std::optional<WallTime> tail_time)
     : context_(context),
       history_(std::move(history)),
       writer_(context.rng.next()),
@@ -55,6 +55,7 @@ LogShipper::LogShipper(ArchiveContext& context, std::string history, LogIndex ar
       archived_(archived),
       encoded_through_(archived),
       state_(state),
+      time_(tail_time),
       encoding_(context),
       upload_(context) {
   context_.hold_log_after(archived);
@@ -92,7 +93,8 @@ void LogShipper::encode_next() {
   if (end <= first) return;
   // The name states one setting and one slack for all entries of the object.
   while (core.membership_index_at(end.prev()) > first) end = core.membership_index_at(end.prev());
-  ApplyTimes::Span span = context_.times.span(first, end, context_.env.clock.wall());
+  // A restore finds the steps of a clock by the names, which have the time of the last entry.
+  ApplyTimes::Span span = context_.times.span(first, end, context_.env.clock.wall(), time_);
   end = first + span.times.size();
   follow_settings(first);
   ObjectName name{.history = history_,
@@ -137,6 +139,7 @@ void LogShipper::start_encoding(const ObjectName& name, std::vector<raft::Entry>
     if (checks_end) unchecked_end_.reset();
     encoded_through_ = object->name.last;
     state_ = object->state;
+    time_ = object->name.time;
     CHECK(record_ && record_->writer == object->name.writer);
     object->record = *record_;
     encoded_.push_back(std::move(*object));

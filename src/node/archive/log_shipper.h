@@ -23,8 +23,10 @@ class LogShipper {
     other_database,  // The history ends with another database than this cluster had.
   };
 
-  // The history ends at `archived` with `state`.
-  LogShipper(ArchiveContext& context, std::string history, LogIndex archived, ArchivedState state);
+  // The history ends at `archived` with `state`. `tail_time` is the time of its last object, if
+  // any.
+  LogShipper(ArchiveContext& context, std::string history, LogIndex archived, ArchivedState state,
+             std::optional<WallTime> tail_time);
 
   // Uploads the entries up to `index`, and retries after a failure.
   void ship_through(LogIndex index);
@@ -66,8 +68,9 @@ class LogShipper {
   LogIndex goal_;
   LogIndex archived_;
   LogIndex encoded_through_;
-  ArchivedState state_;          // At `encoded_through_`.
-  std::deque<Encoded> encoded_;  // The first is being uploaded.
+  ArchivedState state_;           // At `encoded_through_`.
+  std::optional<WallTime> time_;  // At `encoded_through_`.
+  std::deque<Encoded> encoded_;   // The first is being uploaded.
   Break break_ = Break::none;
   ArchiveJob encoding_;
   ArchiveJob upload_;

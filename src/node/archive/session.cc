@@ -171,7 +171,8 @@ void ArchiveSession::use_history(const std::string& history, LogIndex index,
   needs_new_history_ = false;
   wait_.reset();
   upload_due_ = {};
-  shipper_ = std::make_unique<LogShipper>(context_, history, index, state);
+  const auto tail_time = end != nullptr ? std::optional(end->tail.time) : std::nullopt;
+  shipper_ = std::make_unique<LogShipper>(context_, history, index, state, tail_time);
   keeper_ = std::make_unique<HistoryKeeper>(context_, *shipper_, end);
   tick();
 }

@@ -108,7 +108,8 @@ void ArchiveStandby::note(const HistoryEnds& found, const HistoryQuery& query) {
                            end->index().next().value, goal.value, end->tail.history));
   CHECK(!shipper_);
   LOCKSTEP_DEFENCE(archive_follower_uploads);
-  shipper_ = std::make_unique<LogShipper>(context_, end->tail.history, end->index(), *end->state);
+  shipper_ = std::make_unique<LogShipper>(context_, end->tail.history, end->index(), *end->state,
+                                          end->tail.time);
   shipper_->ship_through(goal);
 }
 

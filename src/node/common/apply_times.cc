@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/bugs.h"
+
 namespace lockstep::node {
 
 void ApplyTimes::note(LogIndex index, WallTime now, std::uint64_t slack_ms) {
@@ -39,14 +41,19 @@ WallTime ApplyTimes::of(LogIndex index, WallTime now) const {
   return {block->time.unix_ms + mark->time_ms};
 }
 
-ApplyTimes::Span ApplyTimes::span(LogIndex first, LogIndex end, WallTime now) const {
+ApplyTimes::Span ApplyTimes::span(LogIndex first, LogIndex end, WallTime now,
+                                  std::optional<WallTime> previous) const {
   Span span;
   for (LogIndex index = first; index < end; index = index.next()) {
     const Block* block = block_of(index);
     const std::uint64_t slack_ms = block != nullptr ? block->slack_ms : 0;
-    if (index > first && slack_ms != span.slack_ms) break;
+    const WallTime time = of(index, now);
+    const bool goes_back = previous && time < *previous && !LOCKSTEP_BUG(archive_hides_clock_step);
+    if (index > first && (slack_ms != span.slack_ms || goes_back)) break;
     span.slack_ms = slack_ms;
-    span.times.push_back(of(index, now));
+    span.times.push_back(time);
+    if (goes_back) break;
+    previous = time;
   }
   return span;
 }

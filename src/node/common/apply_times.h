@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <vector>
 
 #include "base/ids.h"
@@ -27,7 +28,10 @@ class ApplyTimes {
   // Returns `now` if no entry from `index` on was noted.
   [[nodiscard]] WallTime of(LogIndex index, WallTime now) const;
   // Returns the entries from `first` to `end`, or up to the first one with another slack.
-  [[nodiscard]] Span span(LogIndex first, LogIndex end, WallTime now) const;
+  // `previous` is the time of the entry before `first`. Where the time goes back, the entries on
+  // both sides of the step each end a span: the times 5, 9, 2, 7 give [5, 9], [2] and [7].
+  [[nodiscard]] Span span(LogIndex first, LogIndex end, WallTime now,
+                          std::optional<WallTime> previous) const;
 
  private:
   // Both are offsets from the start of the block.

@@ -174,10 +174,22 @@ TEST(ApplyTimes, a_span_ends_where_exact_times_begin) {
   times.note({2}, {5000}, 1000);
   times.note({3}, {5100}, 1100);
   times.note({5}, {5200}, 0);
-  const ApplyTimes::Span bounded = times.span({1}, {6}, {});
+  const ApplyTimes::Span bounded = times.span({1}, {6}, {}, std::nullopt);
   EXPECT_EQ(bounded.times, (std::vector<WallTime>{{5000}, {5000}, {5100}}));
   EXPECT_GE(bounded.slack_ms, 1100U);
-  EXPECT_EQ(times.span({4}, {6}, {}).slack_ms, 0U);
+  EXPECT_EQ(times.span({4}, {6}, {}, std::nullopt).slack_ms, 0U);
+}
+
+TEST(ApplyTimes, the_entries_on_both_sides_of_a_step_back_end_their_spans) {
+  ApplyTimes times;
+  LogIndex index;
+  for (const std::int64_t time : {5, 9, 2, 7, 7}) times.note(index = index.next(), {time}, 0);
+  using Times = std::vector<WallTime>;
+  EXPECT_EQ(times.span({1}, {6}, {}, std::nullopt).times, (Times{{5}, {9}}));
+  EXPECT_EQ(times.span({3}, {6}, {}, WallTime{9}).times, (Times{{2}}));
+  EXPECT_EQ(times.span({4}, {6}, {}, WallTime{2}).times, (Times{{7}, {7}}));
+  // The clock of the previous leader was ahead.
+  EXPECT_EQ(times.span({1}, {6}, {}, WallTime{6}).times, (Times{{5}}));
 }
 
 }  // namespace THIS_FILE
