@@ -63,7 +63,8 @@ std::vector<const node::ObjectName*> suspects_of(const node::ArchiveHistory& his
     const bool is_near =
         std::min(distance_ms(log.time, time), distance_ms(previous.time, time)) <= kClockErrorMaxMs;
     const bool is_neighbour = i + kNeighbours >= here && i < here + kNeighbours;
-    // The clock may have been set back further than the upper bounds in this object show.
+    // An entry can be older than its time by the slack. Earlier late entries usually rule that out,
+    // but not after a clock was set back.
     const bool may_be_early = is_late && distance_ms(log.time, time) <= node::slack_ms(log) &&
                               follows_step_back(history, log);
     if (crosses || follows_gap || is_neighbour || (may_step && is_near) || may_be_early)
