@@ -10,6 +10,7 @@
 
 #include "sim/features/client/conversions.h"
 #include "sim/machine/util/excluded.h"
+#include "wire/cluster_version.h"
 
 namespace lockstep::sim::real_client {
 namespace {
@@ -145,6 +146,7 @@ bool RecordedConnection::run(StatementList statements) {
     Unit& unit = new_unit();
     unit.follows = unit.needs_previous = unit.number > first;
     unit.commits_alone = caller_.program() == Program::shell;
+    unit.commits_in_further_step = world_.upgrades().logged_version() < wire::kLatencyVersion;
     prepare(each, unit);
   }
   is_unused_ = false;

@@ -12,6 +12,7 @@
 #include "sim/machine/util/draws.h"
 #include "sim/machine/util/excluded.h"
 #include "sim/oracles/errors.h"
+#include "wire/cluster_version.h"
 
 namespace lockstep::sim::generated {
 namespace {
@@ -279,6 +280,9 @@ void StreamSender::send_autocommit(StatementList statements, Kind kind) {
   const bool may_stay_open = kind == Kind::batch || options_.resume || options_.c_api;
   if (!may_stay_open || rng_.chance(1, 2)) request.operations.push_back({.kind = Kind::close});
   request.key = draw_key(client_.units[first]);
+  if (!request.key.empty() && client_.world.upgrades().logged_version() < wire::kLatencyVersion)
+    for (std::size_t i = 0; i < statements.size(); ++i)
+      client_.units[first + i].commits_in_further_step = true;
   call(request, [this, first, operation = request.operations.front(), count = statements.size()](
                     const Delivery& delivery, const std::optional<hrana::Reply>& reply) {
     for (std::size_t i = 0; reply && i < count; ++i)

@@ -54,6 +54,9 @@ struct Unit {
   bool has_session_reads = false;
   bool commits_alone = false;     // It is a transaction, or has the option own-commit.
   bool wants_fixed_time = false;  // It is a transaction with the option fixed-time.
+  // It has a key below cluster version 3, so a further step commits it. A node can repeat it in
+  // between, like any transaction.
+  bool commits_in_further_step = false;
 
   TimePoint sent = {};
   TimePoint acknowledged = {};

@@ -215,7 +215,8 @@ class UnitOracle {
   StreamRun run_on_writer(const std::string& file, std::size_t newest, const Unit& unit,
                           std::size_t count, std::span<const StreamStatement> observed) {
     StreamRun run = run_steps(file, states_.staging, unit, count, observed);
-    if (!run.unvalidated_step || unit.steps.size() == 1) return run;
+    const bool can_be_repeated = unit.steps.size() > 1 || unit.commits_in_further_step;
+    if (!run.unvalidated_step || !can_be_repeated) return run;
     const std::size_t at = *run.unvalidated_step;
     // The earlier steps have passed, but each may have run on yet another state.
     const Unit probe = with_results_only(unit, at);
